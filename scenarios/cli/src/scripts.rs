@@ -48,7 +48,7 @@ fn write_into(examined: &Examined, folder: &Path) -> Result<Scripts, String> {
     Ok(Scripts {
         look: look.transpose()?,
         repairs: write_numbered(folder, "repair", &examined.repair_scripts())?,
-// With one name for both, "start it again" could run a remedy in place of a stopped repair.
-remedies: write_numbered(folder, "remedy", &examined.remedy_scripts())?,
+        // With one name for both, "start it again" could run a remedy in place of a stopped repair.
+        remedies: write_numbered(folder, "remedy", &examined.remedy_scripts())?,
     })
 }

@@ -567,6 +567,13 @@ fn no_placement_is_planned_while_it_is_open_which_replica_takes_over() {
     let rehearsal = Place::with(&text.replace("'0-5460'", "'0-5460'\nstate = 'down'")).rehearse("");
     assert_eq!(titles(&rehearsal), ["Start m1"]);
     let commands = rehearsal.changes()[0].commands.join("\n");
-    assert!(commands.split_once("Start m1").unwrap().0.contains("owner_runs 0"), "{commands}");
+    assert!(
+        commands
+            .split_once("Start m1")
+            .unwrap()
+            .0
+            .contains("owner_runs 0"),
+        "{commands}"
+    );
     assert!(rehearsal.plan.unwrap().rejected[0].contains("which replica takes over for m1"));
 }

@@ -133,7 +133,7 @@ fn snapshots_are_ordered_by_their_offsets_unless_one_is_damaged() {
             &[],
             &format!("{session}; mv m/dump.rdb r; mv old.rdb m/dump.rdb"),
         );
-shard.shell("mkdir m/backup; echo x >m/backup/appendonly.aof");
+        shard.shell("mkdir m/backup; echo x >m/backup/appendonly.aof");
         let table = shard.table_after_look();
         assert!(
             table[0].starts_with("1 offset") && table[1].starts_with("2 offset"),

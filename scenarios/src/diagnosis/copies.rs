@@ -16,7 +16,7 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
         rows.extend(shard.copies.iter().map(|copy| CopyRow {
             shard: imported.any_name(shard.master).to_owned(),
             node: imported.any_name(copy.node).to_owned(),
-role: role(imported, copy).to_owned(),
+            role: role(imported, copy).to_owned(),
             place: if copy.runs() { "memory" } else { "files" }.to_owned(),
             keys: copy.seen().and_then(|seen| seen.keys),
             recent: recent(&shard, copy),

@@ -24,6 +24,7 @@ pub(crate) struct Answer {
     /// The nodes whose files it asks for.
     pub(crate) files_of: Vec<String>,
     asks_nodes: bool,
+    pub(crate) asks_for_unlisted: bool,
     /// The nodes that its table of copies has as down.
     pub(crate) in_files: Vec<String>,
     /// By the names that the answer uses.
@@ -75,8 +76,8 @@ impl Answer {
         } = examined;
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
-let placeholders = nodes.clone().filter(|node| node.get("id").is_none());
-let placeholders = placeholders.map(|node| node["name"].as_str().unwrap().to_owned());
+        let placeholders = nodes.clone().filter(|node| node.get("id").is_none());
+        let placeholders = placeholders.map(|node| node["name"].as_str().unwrap().to_owned());
         let ids = nodes.filter_map(|node| {
             let id = NodeId::from_hex(node.get("id")?.as_str()?.as_bytes());
             Some((node["name"].as_str()?.to_owned(), id.ok()?))
@@ -93,9 +94,10 @@ let placeholders = placeholders.map(|node| node["name"].as_str().unwrap().to_own
             shown: screen.opening(View::default()),
             files_of: inquiry.files_of,
             asks_nodes: inquiry.asks_nodes,
+            asks_for_unlisted: inquiry.of_unlisted.is_some(),
             in_files,
             ids: ids.collect(),
-placeholders: placeholders.collect(),
+            placeholders: placeholders.collect(),
         }
     }
 
@@ -117,14 +119,28 @@ placeholders: placeholders.collect(),
         cluster.with_id(*self.ids.get(name)?)
     }
 
+    pub(crate) fn lists(&self, node: usize, cluster: &Cluster<'_>) -> bool {
+        self.ids
+            .values()
+            .any(|id| cluster.with_id(*id) == Some(node))
+    }
+
     /// The nodes whose names are words of this sentence.
     pub(crate) fn named_in(&self, sentence: &str, cluster: &Cluster<'_>) -> Vec<usize> {
-        let words = sentence.split(' ').map(|word| word.trim_end_matches([',', '.']));
+        let words = sentence
+            .split(' ')
+            .map(|word| word.trim_end_matches([',', '.']));
         // A master that no list has is named without an id.
-        let is_unlisted = |node: &usize| self.ids.values().all(|id| cluster.with_id(*id) != Some(*node));
-        let has_placeholder = words.clone().any(|word| self.placeholders.iter().any(|name| name == word));
-        let unlisted = cluster.nodes().filter(|node| has_placeholder && is_unlisted(node));
-        words.filter_map(|word| self.node(word, cluster).or_else(|| cluster.at(word))).chain(unlisted).collect()
+        let has_placeholder = words
+            .clone()
+            .any(|word| self.placeholders.iter().any(|name| name == word));
+        let unlisted = cluster
+            .nodes()
+            .filter(|node| has_placeholder && !self.lists(*node, cluster));
+        words
+            .filter_map(|word| self.node(word, cluster).or_else(|| cluster.at(word)))
+            .chain(unlisted)
+            .collect()
     }
 
     /// Those without a condition, and the first one whose condition is true.

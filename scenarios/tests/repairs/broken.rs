@@ -4,7 +4,7 @@ use redrill::sim::scenario::StepAction;
 
 use crate::case::Case;
 use crate::cluster::{Cluster, steer};
-use crate::evidence::{Collected, Evidence, collect};
+use crate::evidence::{Added, Collected, Evidence, collect};
 use crate::keys;
 use crate::writes::Writes;
 
@@ -12,7 +12,16 @@ pub(crate) struct Broken {
     /// A list from before the first fault.
     pub(crate) healthy: Option<Collected>,
     pub(crate) collected: Collected,
+    pub(crate) past: Past,
+}
+
+/// Questions take simulated time, so a repetition must ask them too. It need not read the replies.
+#[derive(Clone)]
+pub(crate) struct Past {
+    at_start: Vec<(usize, String)>,
+    for_evidence: Vec<(usize, String)>,
     pub(crate) looked_ms: u64,
+    acted_us: u64,
     pub(crate) writes: Writes,
 }
 
@@ -22,22 +31,62 @@ pub(crate) fn with_broken<T>(
     work: impl FnOnce(&mut Cluster<'_>, &Broken) -> T,
 ) -> Option<T> {
     let result = steer(&case.scenario, case.seed, |cluster| {
-        let healthy = collect(cluster, Evidence::OneList, case, &[]);
+        let healthy = collect(cluster, Evidence::OneList, case, &Added::default());
         let first = keys::write(cluster);
-        while cluster.now_ms() < case.looks_at_ms {
-            cluster.sleep(100);
-        }
-        cluster.act(StepAction::Load { factor: 0.0 });
-        let broken = Broken {
-            healthy,
-            looked_ms: cluster.now_ms(),
-            collected: collect(cluster, case.evidence, case, &[])?,
-            writes: Writes::of(cluster, &first),
+        let at_start = std::mem::take(&mut cluster.asked);
+        let_it_break(cluster, case);
+        let looked_ms = cluster.now_ms();
+        let collected = collect(cluster, case.evidence, case, &Added::default())?;
+        let writes = Writes::of(cluster, &first);
+        hesitate(cluster, case);
+        let past = Past {
+            at_start,
+            for_evidence: std::mem::take(&mut cluster.asked),
+            looked_ms,
+            acted_us: cluster.now_us(),
+            writes,
         };
-        if case.hesitates {
-            cluster.comes_up(case.patience_ms);
-        }
-        Some(work(cluster, &broken))
+        Some(work(
+            cluster,
+            &Broken {
+                healthy,
+                collected,
+                past,
+            },
+        ))
     });
     result.flatten()
+}
+
+impl Past {
+    pub(crate) fn repeat<T>(&self, case: &Case, work: impl FnOnce(&mut Cluster<'_>) -> T) -> T {
+        let result = steer(&case.scenario, case.seed, |cluster| {
+            ask_again(cluster, &self.at_start);
+            let_it_break(cluster, case);
+            ask_again(cluster, &self.for_evidence);
+            hesitate(cluster, case);
+            assert_eq!(cluster.now_us(), self.acted_us, "the seed does not repeat");
+            work(cluster)
+        });
+        result.unwrap()
+    }
+}
+
+fn ask_again(cluster: &mut Cluster<'_>, questions: &[(usize, String)]) {
+    for (node, command) in questions {
+        let _ = cluster.ask(*node, command);
+    }
+}
+
+fn let_it_break(cluster: &mut Cluster<'_>, case: &Case) {
+    while cluster.now_ms() < case.looks_at_ms {
+        cluster.sleep(100);
+    }
+    cluster.act(StepAction::Load { factor: 0.0 });
+}
+
+fn hesitate(cluster: &mut Cluster<'_>, case: &Case) {
+    if case.hesitates {
+        cluster.comes_up(case.patience_ms);
+    }
 }

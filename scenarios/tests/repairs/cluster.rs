@@ -37,6 +37,8 @@ pub(crate) struct Cluster<'a> {
     /// When a step of the drill has last begun or ended.
     disturbed_us: u64,
     records_seen: usize,
+    /// Each node with its command.
+    pub(crate) asked: Vec<(usize, String)>,
     state: ClusterState,
     /// Each id that we have seen a node with.
     ids: BTreeMap<NodeId, usize>,
@@ -64,6 +66,7 @@ pub(crate) fn steer<T>(
                 start_us: controls.now_us(),
                 disturbed_us: 0,
                 records_seen: 0,
+                asked: Vec::new(),
                 state: controls.state(),
                 controls,
                 ids: BTreeMap::new(),
@@ -124,6 +127,7 @@ impl Cluster<'_> {
         if self.state_of(node).is_none() {
             return Err("Connection refused".to_owned());
         }
+        self.asked.push((node, command.to_owned()));
         let is_config = command.starts_with("CONFIG GET");
         let (command, on) = (command.to_owned(), self.selector(node));
         let step = self.begin(StepAction::Run { command, on });

@@ -20,6 +20,14 @@ pub(crate) enum Evidence {
     Live,
 }
 
+/// What redrill has asked for.
+#[derive(Default)]
+pub(crate) struct Added {
+    /// The lines of `look.sh`.
+    pub(crate) looks: Vec<String>,
+    pub(crate) addresses: Vec<String>,
+}
+
 pub(crate) struct Collected {
     /// The lists among it.
     pub(crate) text: String,
@@ -31,7 +39,7 @@ pub(crate) fn collect(
     cluster: &mut Cluster<'_>,
     evidence: Evidence,
     case: &Case,
-    looks: &[String],
+    added: &Added,
 ) -> Option<Collected> {
     let mut nodes = cluster.members();
     nodes.retain(|node| cluster.state_of(*node).unwrap().knows > 1);
@@ -45,14 +53,14 @@ pub(crate) fn collect(
     }
     let known = RealCluster::parse(&text, "nodes.txt").map(|known| match evidence {
         Evidence::OneList | Evidence::Lists => known.with_engine(cluster.scenario.engine),
-        Evidence::Live => live(cluster, known, asked, &mut text),
+        Evidence::Live => live(cluster, known, asked, &added.addresses, &mut text),
     });
     let known = known.map(|known| match &case.config {
         Some(config) => known.with_config(config, "redis.conf").unwrap(),
         None => known,
     });
     let mut material = Material::default();
-    material.add("files.txt", &looks.concat());
+    material.add("files.txt", &added.looks.concat());
     let known = known.map(|known| material.sort(Some(known)).cluster);
     Some(Collected { text, known })
 }
@@ -61,10 +69,14 @@ fn live(
     cluster: &mut Cluster<'_>,
     known: RealCluster,
     asked: usize,
+    given: &[String],
     text: &mut String,
 ) -> RealCluster {
     let asked = cluster.last_address(asked).unwrap().to_string();
-    known.with_running(&asked, &mut Connections { cluster, text })
+    let mut connections = Connections { cluster, text };
+    known
+        .with_given(given, &mut connections)
+        .with_running(&asked, &mut connections)
 }
 
 struct Connections<'a, 'c> {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use redrill::sim::scenario::{Selector, StepAction};
 use redrill_node::NodeId;
 
-use crate::broken::with_broken;
+use crate::broken::Past;
 use crate::case::Case;
 use crate::cluster::Cluster;
 use crate::keys::{self, Keys};
@@ -24,8 +24,8 @@ pub(crate) struct Files {
 }
 
 /// Of all nodes that run or can start. A running node is not restarted: its append-only file has what its memory has.
-pub(crate) fn read(case: &Case) -> BTreeMap<usize, Files> {
-    let all = with_broken(case, |cluster, broken| {
+pub(crate) fn read(case: &Case, past: &Past) -> BTreeMap<usize, Files> {
+    past.repeat(case, |cluster| {
         cluster.act(StepAction::Block {
             from: Selector::All,
             to: Selector::All,
@@ -36,10 +36,9 @@ pub(crate) fn read(case: &Case) -> BTreeMap<usize, Files> {
         }
         cluster.sleep(2000);
         let each = cluster.nodes();
-        each.filter_map(|node| Some((node, of_node(cluster, node, &broken.writes)?)))
+        each.filter_map(|node| Some((node, of_node(cluster, node, &past.writes)?)))
             .collect()
-    });
-    all.unwrap()
+    })
 }
 
 fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Files> {

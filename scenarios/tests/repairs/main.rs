@@ -87,8 +87,8 @@ fn judge_all(
     case: impl Fn(usize, Option<&str>) -> Case + Sync,
 ) {
     let wanted = wanted(variable, count);
-let is_sample = wanted.is_none();
-let least_repaired = if is_sample { 1.0 } else { LEAST_REPAIRED };
+    let is_sample = wanted.is_none();
+    let least_repaired = if is_sample { 1.0 } else { LEAST_REPAIRED };
     let numbers = wanted.unwrap_or(sample);
     let server = env::var("REPAIR_SERVER").ok();
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
@@ -109,7 +109,10 @@ let least_repaired = if is_sample { 1.0 } else { LEAST_REPAIRED };
         let first = &numbers[..numbers.len().min(20)];
         println!("{:5} {verdict:?} {first:?}", numbers.len());
     }
-    assert!(!is_sample || by_verdict.contains_key(&Verdict::Best), "the sample has no repair");
+    assert!(
+        !is_sample || by_verdict.contains_key(&Verdict::Best),
+        "the sample has no repair"
+    );
     let is_short = repaired_share(&by_verdict) < least_repaired;
     let is_failure =
         |verdict: Verdict| verdict.is_bad() || is_short && matches!(verdict, Verdict::NoRepair(_));

@@ -8,7 +8,7 @@ use crate::answer::{Answer, Repair};
 use crate::broken::Broken;
 use crate::case::Case;
 use crate::cluster::Cluster;
-use crate::evidence::{Collected, Evidence, collect};
+use crate::evidence::{Added, Collected, Evidence, collect};
 use crate::files::{self, Files};
 use crate::keys::{self, Keys};
 use crate::shell::paste;
@@ -22,8 +22,7 @@ pub(crate) struct Operator<'a, 'c> {
     broken: &'a Broken,
     story: &'a mut String,
     files: OnceCell<BTreeMap<usize, Files>>,
-    /// The lines of `look.sh`.
-    looks: Vec<String>,
+    added: Added,
     /// The ids for `--gone`.
     gone: Vec<String>,
     pub(crate) did: Deeds,
@@ -53,7 +52,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             broken,
             story,
             files: OnceCell::new(),
-            looks: Vec::new(),
+            added: Added::default(),
             gone: Vec::new(),
             did: Deeds::default(),
         }
@@ -67,7 +66,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             self.cluster.now_ms(),
             self.gone,
             collected.text,
-            self.looks.concat(),
+            self.added.looks.concat(),
             answer.refusal,
             answer.warnings,
             answer.shown
@@ -81,7 +80,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             if is_done {
                 return;
             }
-            let Some(collected) = collect(self.cluster, Evidence::Live, self.case, &self.looks)
+            let Some(collected) = collect(self.cluster, Evidence::Live, self.case, &self.added)
             else {
                 return;
             };
@@ -102,6 +101,12 @@ impl<'a, 'c> Operator<'a, 'c> {
         {
             self.did.breach = Some("a repair has too many cautions");
         }
+        let unlisted = self.unlisted_replicas(answer);
+        if answer.asks_for_unlisted && !unlisted.is_empty() {
+            self.added.addresses = unlisted;
+            self.look(answer);
+            return false;
+        }
         if !chosen.is_empty() {
             self.run(answer, &chosen);
         } else if answer.asks_for_look() {
@@ -112,8 +117,20 @@ impl<'a, 'c> Operator<'a, 'c> {
         self.cluster.comes_up(self.case.patience_ms)
     }
 
+    /// Their addresses.
+    fn unlisted_replicas(&self, answer: &Answer) -> Vec<String> {
+        let cluster = &*self.cluster;
+        let unlisted = cluster.members().into_iter().filter(|node| {
+            cluster.state_of(*node).unwrap().replica_of.is_some() && !answer.lists(*node, cluster)
+        });
+        unlisted
+            .filter_map(|node| Some(cluster.address(node)?.to_string()))
+            .collect()
+    }
+
     fn files(&self) -> &BTreeMap<usize, Files> {
-        self.files.get_or_init(|| files::read(self.case))
+        self.files
+            .get_or_init(|| files::read(self.case, &self.broken.past))
     }
 
     /// Also finds out which nodes of the table cannot start as themselves.
@@ -123,7 +140,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             let node = answer.node(name, self.cluster);
             let files = node.and_then(|node| self.files().get(&node));
             match files.filter(|files| files.id == id).map(Files::line) {
-                Some(line) if answer.files_of.contains(name) => self.looks.push(line),
+                Some(line) if answer.files_of.contains(name) => self.added.looks.push(line),
                 None if answer.in_files.contains(name) => self.gone.push(id.to_string()),
                 Some(_) | None => {}
             }
@@ -139,7 +156,12 @@ impl<'a, 'c> Operator<'a, 'c> {
             let pasted = self.paste(answer, repair, &needed);
             for work in &pasted.confirmed {
                 let saved = answer.named_in(&work.sentence, self.cluster);
-                safe.extend(saved.iter().filter_map(|node| copies.remove(node)).flatten());
+                safe.extend(
+                    saved
+                        .iter()
+                        .filter_map(|node| copies.remove(node))
+                        .flatten(),
+                );
             }
             self.did.has_stopped = pasted.has_stopped;
             if pasted.has_stopped {
@@ -177,7 +199,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         let served = keys::copies(self.cluster).with_owner;
         let all = copies.values().flatten().filter(|key| {
             let has_owner = keys::owner(self.cluster, keys::slot(key)).is_some();
-            self.broken.writes.counts(key) && (!has_owner || served.contains(*key))
+            self.broken.past.writes.counts(key) && (!has_owner || served.contains(*key))
         });
         all.cloned().collect()
     }

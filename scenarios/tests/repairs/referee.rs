@@ -3,9 +3,8 @@
 use std::fmt::Write;
 
 use crate::answer::{Answer, one_line};
-use crate::broken::{Broken, with_broken};
+use crate::broken::{Broken, Past, with_broken};
 use crate::case::Case;
-use crate::cluster::Cluster;
 use crate::operator::{Deeds, Operator};
 use crate::simple::{self, Outcome, Way};
 
@@ -48,6 +47,7 @@ struct Waited {
 }
 
 struct Followed {
+    past: Past,
     first: Answer,
     hides_damage: bool,
     did: Deeds,
@@ -62,11 +62,15 @@ pub(crate) fn judge(case: &Case) -> Judged {
 
 fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
     let followed = follow(case, story)?;
-    let waited = again(case, |cluster, broken| Waited {
-        outcome: Outcome::of(cluster, case, &broken.writes),
-        is_disturbed: cluster.disturbed_ms() > broken.looked_ms,
+    let past = &followed.past;
+    let (ways, waited) = past.repeat(case, |cluster| {
+        let ways = simple::ways(cluster, case);
+        let waited = Waited {
+            outcome: Outcome::of(cluster, case, &past.writes),
+            is_disturbed: cluster.disturbed_ms() > past.looked_ms,
+        };
+        (ways, waited)
     });
-    let ways = again(case, |cluster, _| simple::ways(cluster, case));
     let _ = writeln!(
         story,
         "\nredrill: {:?} {:?}",
@@ -75,19 +79,15 @@ fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
     let _ = writeln!(story, "{:?}: {:?}", Way::Wait, waited.outcome);
     let mut others = Vec::new();
     for way in ways {
-        let outcome = again(case, |cluster, broken| {
+        let outcome = past.repeat(case, |cluster| {
             way.take(cluster, case);
-            Outcome::of(cluster, case, &broken.writes)
+            Outcome::of(cluster, case, &past.writes)
         });
         let _ = writeln!(story, "{way:?}: {outcome:?}");
         others.push(outcome);
     }
     let of_writes = by_writes(case, &followed, &waited, &others);
     Some(of_writes.max(wrong_words(&followed, &waited).map_or(of_writes, Wrong)))
-}
-
-fn again<T>(case: &Case, work: impl FnOnce(&mut Cluster<'_>, &Broken) -> T) -> T {
-    with_broken(case, work).expect("the seed does not repeat")
 }
 
 fn follow(case: &Case, story: &mut String) -> Option<Followed> {
@@ -97,9 +97,10 @@ fn follow(case: &Case, story: &mut String) -> Option<Followed> {
         operator.follow(&first);
         Followed {
             hides_damage: hides_damage(broken, &first),
+            past: broken.past.clone(),
             first,
             did: operator.did,
-            outcome: Outcome::of(cluster, case, &broken.writes),
+            outcome: Outcome::of(cluster, case, &broken.past.writes),
         }
     })
 }

@@ -157,9 +157,11 @@ impl Terminal<'_, '_> {
         {
             self.cluster.start(node);
         }
-if let Some((victims, _)) = work.sentence.split_once("(kill -9)") {
-for node in self.answer.named_in(victims, self.cluster) { self.cluster.kill(node); }
-}
+        if let Some((victims, _)) = work.sentence.split_once("(kill -9)") {
+            for node in self.answer.named_in(victims, self.cluster) {
+                self.cluster.kill(node);
+            }
+        }
         self.last_work = Some(work);
     }
 

@@ -11,6 +11,7 @@ use crate::keys::{self, Keys};
 /// Replication is asynchronous, so no replica must have what its master took in this time before its end.
 const LAST_MOMENT_US: u64 = 1_000_000;
 
+#[derive(Clone)]
 struct Write {
     at_us: u64,
     /// The first master of its slot.
@@ -19,6 +20,7 @@ struct Write {
 }
 
 /// By the digest of their keys.
+#[derive(Clone)]
 pub(crate) struct Writes(BTreeMap<u64, Write>);
 
 /// By shard, the number of writes.

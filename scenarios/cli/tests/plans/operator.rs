@@ -219,7 +219,9 @@ impl Operator {
 
     /// The operator types yes at each confirmation.
     pub(super) fn paste(&self, lines: &[String]) -> Ended {
-        let block = lines.join("\n").replace("read -r typed </dev/tty", "typed=yes");
+        let block = lines
+            .join("\n")
+            .replace("read -r typed </dev/tty", "typed=yes");
         self.shell(&self.on_loopback(&block))
     }
 

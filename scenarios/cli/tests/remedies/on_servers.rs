@@ -145,8 +145,13 @@ impl Cluster {
 
     fn script(&self, options: &[&str]) -> Output {
         let mut shell = Command::new("sh");
-        let written = [REPAIR, REMEDY].into_iter().find(|path| self.folder.path().join(path).exists());
-let shell = shell.arg(written.unwrap()).args(options).stdin(Stdio::null());
+        let written = [REPAIR, REMEDY]
+            .into_iter()
+            .find(|path| self.folder.path().join(path).exists());
+        let shell = shell
+            .arg(written.unwrap())
+            .args(options)
+            .stdin(Stdio::null());
         shell.current_dir(self.folder.path()).output().unwrap()
     }
 

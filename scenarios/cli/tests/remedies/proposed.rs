@@ -291,11 +291,17 @@ fn lone_append_only_files_are_ordered_by_a_look_unless_they_changed_after_the_st
             *nodes = std::mem::take(nodes).with_lone(1, "100-5400", 9000, started_at_900);
             nodes.given.pop();
             for (node, time) in [1, 4].into_iter().zip(changed_s) {
-                nodes.looks += &format!("redrill-files {} at=1000 aof-time={time} aof-bytes=9 end\n", id(node));
+                nodes.looks += &format!(
+                    "redrill-files {} at=1000 aof-time={time} aof-bytes=9 end\n",
+                    id(node)
+                );
             }
         })
     };
-    assert_no_commands(&advice(&[]), "Look at the files of 192.0.2.1:6379 and 192.0.2.4:6379");
+    assert_no_commands(
+        &advice(&[]),
+        "Look at the files of 192.0.2.1:6379 and 192.0.2.4:6379",
+    );
     assert_has(&advice(&[700, 800]), "with the keys of 192.0.2.4:6379,");
     assert_has(&advice(&[800, 700]), "with the keys of 192.0.2.1:6379,");
     assert_no_commands(&advice(&[800, 950]), "Nothing shows which copy");

@@ -42,7 +42,11 @@ impl Stakes {
     }
 
     pub(crate) fn overwrite(&mut self, node: &str, runs: bool) {
-        let place = if runs { &mut self.memory } else { &mut self.files };
+        let place = if runs {
+            &mut self.memory
+        } else {
+            &mut self.files
+        };
         place.insert(node.to_owned());
     }
 

@@ -77,7 +77,9 @@ pub(crate) enum Fact {
     /// Unlike [`Self::Answers`], this holds for a replica that refuses stale reads too.
     HasLoaded,
     /// A node loads either its append-only file or its snapshot.
-    LoadedWith { appendonly: bool },
+    LoadedWith {
+        appendonly: bool,
+    },
     IsMaster,
     InSync,
     Serves,
@@ -222,13 +224,18 @@ impl Fact {
                 return lines.map(|line| poll("INFO persistence", line)).into();
             }
             Self::Runs
-            | Self::Forgot(_) | Self::LostContact(_)
+            | Self::Forgot(_)
+            | Self::LostContact(_)
             | Self::HasKeys(_)
             | Self::HasKeysFor { .. }
             | Self::MayHaveKeys(_)
             | Self::HasNoKeys(_)
             | Self::HasNoMoreKeys { .. }
-            | Self::HasPosition(_) | Self::IsNotBeyond(_) | Self::LoadedWith { .. } | Self::OwnerRuns(_) | Self::Owns(_)
+            | Self::HasPosition(_)
+            | Self::IsNotBeyond(_)
+            | Self::LoadedWith { .. }
+            | Self::OwnerRuns(_)
+            | Self::Owns(_)
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)
@@ -243,7 +250,9 @@ impl Fact {
         match self {
             Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
             Self::Forgot(id) => Some(id.clone()),
-            Self::SeesOwner { owner: name, .. } | Self::LostContact(name) => Some(Word::old_id(name)),
+            Self::SeesOwner { owner: name, .. } | Self::LostContact(name) => {
+                Some(Word::old_id(name))
+            }
             Self::Setting { .. } => Some(Word::Config),
             Self::Answers
             | Self::Runs
@@ -259,7 +268,11 @@ impl Fact {
             | Self::MayHaveKeys(_)
             | Self::HasNoKeys(_)
             | Self::HasNoMoreKeys { .. }
-            | Self::HasPosition(_) | Self::IsNotBeyond(_) | Self::LoadedWith { .. } | Self::OwnerRuns(_) | Self::Owns(_)
+            | Self::HasPosition(_)
+            | Self::IsNotBeyond(_)
+            | Self::LoadedWith { .. }
+            | Self::OwnerRuns(_)
+            | Self::Owns(_)
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)

@@ -9,6 +9,7 @@ use crate::advice::rules::restore::{Heir, Restore};
 use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
+use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::Imported;
 use crate::layout::Layout;
 
@@ -85,7 +86,7 @@ impl Search<'_> {
     fn alternative(&self, shards: &[Shard]) -> Option<Alternative> {
         let (mut restores, mut able) = (Vec::new(), Vec::new());
         for shard in shards {
-let kept = shard.kept()?;
+            let kept = shard.kept()?;
             let is_open = |copy: &&ShardCopy| {
                 is_unseen_and_down(copy) && (shard.named.is_none() || self.has_moved(copy.node))
             };
@@ -115,16 +116,37 @@ let kept = shard.kept()?;
             let is_replica = !copy.is_master && self.imported.lone(copy.node).is_none();
             is_replica && copy.runs() && Some(copy.node) != heir_node
         });
-        let may_stand = |copy: &&ShardCopy| !matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)));
-        let contained = siblings.clone().filter(|copy| !kept.at_risk.contains(&copy.node));
-        let contained = contained.filter_map(|copy| self.in_layout(copy.node).zip(copy.seen()?.position.clone()));
+        let may_stand = |copy: &&ShardCopy| {
+            !matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)))
+        };
+        let contained = siblings
+            .clone()
+            .filter(|copy| !kept.at_risk.contains(&copy.node));
+        let contained = contained
+            .filter_map(|copy| self.in_layout(copy.node).zip(copy.seen()?.position.clone()));
         Some(Restore {
             master: self.in_layout(shard.master)?,
             is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
+            lacks_votes: self.are_masters_apart(),
             heir,
-at_risk: kept.at_risk.iter().filter_map(|node| self.in_layout(*node)).collect(),
-contained: contained.collect(),
-rivals: siblings.filter(may_stand).filter_map(|copy| self.in_layout(copy.node)).collect(),
+            at_risk: kept
+                .at_risk
+                .iter()
+                .filter_map(|node| self.in_layout(*node))
+                .collect(),
+            contained: contained.collect(),
+            rivals: siblings
+                .filter(may_stand)
+                .filter_map(|copy| self.in_layout(copy.node))
+                .collect(),
+        })
+    }
+
+    fn are_masters_apart(&self) -> bool {
+        self.imported.disagreements.iter().any(|found| {
+            let mut subjects = found.subjects.iter();
+            matches!(found.mistake, Mistake::Unreachable | Mistake::Unknown)
+                && subjects.any(|node| self.imported.nodes[*node].owns_slots())
         })
     }
 

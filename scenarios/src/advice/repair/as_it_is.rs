@@ -12,7 +12,7 @@ use crate::advice::change::{Act, Change, Work};
 use crate::advice::rules::restore::{self, Restore};
 use crate::advice::rules::returns::{bring_back, start_and_meet};
 use crate::advice::trial::Trial;
-use crate::advice::trial::apply::{Application, Applied};
+use crate::advice::trial::apply::{Application, Applied, prepared};
 use crate::drill::Condition;
 use crate::layout::Layout;
 
@@ -118,15 +118,21 @@ impl AsItIs {
         when: Option<String>,
     ) -> Result<Remedy, String> {
         let layout = &self.idle.layout;
-        let mut change = restore::beginning(layout, restores);
+        let beginning = restore::beginning(layout, restores);
         // Our run has a master that has moved as one that has lost its files.
-        if !change.has_guess() {
-            let repair = self.patient().repair_with(&self.trial, Some(restores));
-            change = repair
-                .ok_or("no commands let all slots take writes")?
-                .change;
-        }
-        let change = restore::finish(layout, restores, change);
+        let with_moved = beginning
+            .has_guess()
+            .then(|| Self::run(&prepared(layout, &beginning)?))
+            .transpose()?;
+        let sick = with_moved.as_ref().unwrap_or(self);
+        // A wiped node gets its remedy later. Here, it could keep the script from ending the outage.
+        let patient = Patient {
+            after_healing: false,
+            ..sick.patient()
+        };
+        let repair = patient.repair_with(&sick.trial, Some(restores));
+        let repair = repair.ok_or("no commands let all slots take writes")?;
+        let change = restore::finish(layout, restores, repair.change);
         tried(&without_false_marks(layout)?, change, when)
     }
 

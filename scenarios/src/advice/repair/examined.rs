@@ -119,15 +119,21 @@ impl Diagnosed<'_> {
 }
 
 impl Examined {
-#[must_use]
-pub fn repair_scripts(&self) -> Vec<String> {
-self.repairs.iter().map_while(|repair| repair.advice.script.clone()).collect()
-}
+    #[must_use]
+    pub fn repair_scripts(&self) -> Vec<String> {
+        self.repairs
+            .iter()
+            .map_while(|repair| repair.advice.script.clone())
+            .collect()
+    }
 
-#[must_use]
-pub fn remedy_scripts(&self) -> Vec<String> {
-self.remedies.iter().map_while(|remedy| remedy.repair.advice.script.clone()).collect()
-}
+    #[must_use]
+    pub fn remedy_scripts(&self) -> Vec<String> {
+        self.remedies
+            .iter()
+            .map_while(|remedy| remedy.repair.advice.script.clone())
+            .collect()
+    }
 
     /// Each remedy as the only step of a diagnostic without words. That has the code and a node of the diagnostic to which
     /// the step belongs, and so gets the same real names.

@@ -25,6 +25,8 @@ pub struct Inquiry {
     /// Whether the running nodes are to be asked first.
     pub asks_nodes: bool,
     steps: Vec<NextStep>,
+    /// For a replica that may be in no list.
+    pub of_unlisted: Option<NextStep>,
 }
 
 #[derive(Default)]
@@ -56,7 +58,9 @@ impl Open {
                     name(shard.master)
                 ))),
             }
-let Some(master) = shard.of_listed_master() else { continue };
+            let Some(master) = shard.of_listed_master() else {
+                continue;
+            };
             if master.is_loading {
                 open.loading_masters.push(master.node);
             } else if !master.runs() && master.can_serve() {
@@ -94,25 +98,44 @@ let Some(master) = shard.of_listed_master() else { continue };
 
     fn first_step(&self, imported: &Imported<'_>) -> Option<NextStep> {
         let names = |nodes: &[usize]| list(&imported.names(nodes.iter().copied()));
-        Some(
-            if self.asks_nodes(imported) {
-                let action = "Let redrill ask all nodes, to see which copy is the newest";
-                imported.known.ask_all(action)
-            } else if !self.files.is_empty() {
-                NextStep::new(format!(
-                    "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
-                    names(&self.files)
-                ))
-            } else if !self.silent.is_empty() {
-                NextStep::new(format!(
-                    "Find out why INFO gets no answer from {}, and ask again",
-                    names(&self.silent)
-                ))
-            } else {
-                return None;
-            },
-        )
+        Some(if self.asks_nodes(imported) {
+            let action = "Let redrill ask all nodes, to see which copy is the newest";
+            imported.known.ask_all(action)
+        } else if !self.files.is_empty() {
+            NextStep::new(format!(
+                "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
+                names(&self.files)
+            ))
+        } else if !self.silent.is_empty() {
+            NextStep::new(format!(
+                "Find out why INFO gets no answer from {}, and ask again",
+                names(&self.silent)
+            ))
+        } else {
+            return None;
+        })
     }
+}
+
+/// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
+fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
+    let state = &imported.state;
+    let replicas = |master: usize| state.replicas_of(master).count();
+    let has_few = |master: &usize| {
+        let richer = state
+            .owners()
+            .filter(|other| replicas(*other) > replicas(*master))
+            .count();
+        richer > 0 && richer >= state.owners().count() / 2
+    };
+    let masters = imported.names(state.lost_owners().filter(has_few));
+    (!masters.is_empty() && imported.known.given.is_empty()).then(|| NextStep {
+        when: Some(format!(
+            "a replica of {} runs that is not in the table",
+            some_of(&masters)
+        )),
+        ..NextStep::new("First give `redrill incident` its address too. It may have the best copy")
+    })
 }
 
 impl Inquiry {
@@ -129,6 +152,7 @@ impl Inquiry {
             files_of: files.filter(|_| !asks_nodes).map(str::to_owned).collect(),
             asks_nodes,
             steps,
+            of_unlisted: of_unlisted(imported),
         }
     }
 
@@ -152,6 +176,7 @@ impl Inquiry {
                 .commands
                 .push(format!("sh {path} DATA_FOLDER >>files.txt"));
         }
+        steps.extend(self.of_unlisted.clone());
         steps
     }
 

@@ -34,7 +34,11 @@ const NO_WAY: &str = "redrill has no safe way";
 type Outcome = Result<Repair, Vec<String>>;
 
 /// `None` unless a lone node has a copy to keep, or keys that fit no shard.
-pub(super) fn repair(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option<Outcome> {
+pub(super) fn repair(
+    imported: &Imported<'_>,
+    diagnosis: &Diagnosis,
+    drill: &str,
+) -> Option<Outcome> {
     let known = imported.known;
     let shards = imported.lost_shards();
     let choices: Option<Vec<Kept>> = shards.iter().map(Shard::kept).collect();
@@ -51,7 +55,8 @@ pub(super) fn repair(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str
         if adopted.is_empty() {
             return None;
         }
-        Extended::of(drill, &diagnosis.real_names).and_then(|cluster| adoption(imported, cluster, &adopted))
+        Extended::of(drill, &diagnosis.real_names)
+            .and_then(|cluster| adoption(imported, cluster, &adopted))
     };
     Some(repair.ok_or_else(|| vec![format!("{NO_WAY} to join these nodes")]))
 }
@@ -79,9 +84,9 @@ fn adoption(
     let epochs = imported.known.nodes.iter().map(|node| node.config_epoch);
     let first_epoch = epochs.max()?.checked_add(1)?;
     let (mut change, mut heirs) = (Change::default(), Vec::new());
-for (epoch, (shard, kept)) in (first_epoch..).zip(adopted) {
-let node = lone_heir(imported, kept)?;
-let old = imported.any_name(shard.master);
+    for (epoch, (shard, kept)) in (first_epoch..).zip(adopted) {
+        let node = lone_heir(imported, kept)?;
+        let old = imported.any_name(shard.master);
         let name = cluster.add_lone(node)?;
         let (heir, lost) = (Newcomer { name: &name, node }, cluster.layout.find(old)?);
         change = change.then(&membership::adopt(&cluster.layout, heir, lost, epoch)?);
@@ -94,7 +99,9 @@ let old = imported.any_name(shard.master);
         }
         for copy in &shard.copies {
             if kept.at_risk.contains(&copy.node) && imported.lone(copy.node).is_none() {
-                change.stakes.overwrite(imported.any_name(copy.node), copy.runs());
+                change
+                    .stakes
+                    .overwrite(imported.any_name(copy.node), copy.runs());
             }
         }
         heirs.push(name);
@@ -170,7 +177,9 @@ fn joined(known: &RealCluster, shards: &[LoneShard], masters: &[usize]) -> RealC
 
 fn rebuilding(alone: &Imported<'_>, shards: &[LoneShard], choices: &[Kept]) -> Option<Repair> {
     let among_lone = |node: usize| node - alone.nodes.len();
-    let masters = choices.iter().map(|kept| Some(among_lone(kept.copy.as_ref()?.node)));
+    let masters = choices
+        .iter()
+        .map(|kept| Some(among_lone(kept.copy.as_ref()?.node)));
     let masters: Vec<usize> = masters.collect::<Option<_>>()?;
     let (all, joined) = (&alone.known.lone, joined(alone.known, shards, &masters));
     let imported = Imported::new(&joined, &[]).ok()?;

@@ -78,7 +78,12 @@ pub(crate) fn tried(
         Some(Ok(repair)) => (vec![repair], vec![NextStep::new(LONE_ARE_LEFT)]),
         Some(Err(reasons)) => (Vec::new(), reasons.into_iter().map(NextStep::new).collect()),
     };
-    Tried { inquiry, repairs, further, steps: None }
+    Tried {
+        inquiry,
+        repairs,
+        further,
+        steps: None,
+    }
 }
 
 fn of_listed_nodes(

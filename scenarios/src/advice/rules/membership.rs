@@ -155,9 +155,14 @@ pub(crate) fn adopt(
         own if own < epoch => return None,
         _ => {}
     }
-// The script may be resumed much later.
-let counts = replicas.iter().map(|replica| Fact::KeysAreOn(name.to_owned()).on(replica));
-change.on(name, [join(name, witness, counts.chain([sees(old).on(witness)]))]);
+    // The script may be resumed much later.
+    let counts = replicas
+        .iter()
+        .map(|replica| Fact::KeysAreOn(name.to_owned()).on(replica));
+    change.on(
+        name,
+        [join(name, witness, counts.chain([sees(old).on(witness)]))],
+    );
     change.on(witness, [Act::Wait(sees(name))]);
     change.on_each(replicas, follow(name, false));
     Some(change)

@@ -12,8 +12,8 @@ use redrill_sim::state::NodeState;
 use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
-use super::returned_slots::{after_clearing, clear_marks};
 use super::restore::{Heir, Restore};
+use super::returned_slots::{after_clearing, clear_marks};
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
 use crate::layout::Layout;
@@ -113,6 +113,10 @@ impl Situation<'_> {
 
     /// The voters of our run know each master, so only the drill says whether the real ones refuse.
     fn has_votes(&self) -> bool {
+        let mut restores = self.restores.into_iter().flatten();
+        if restores.any(|restore| restore.lacks_votes) {
+            return false;
+        }
         let mut state = State::of_run(self.state);
         let lost: Vec<usize> = state.lost_owners().collect();
         for (id, master) in self.state.lost_masters().into_keys().zip(&lost) {
@@ -192,7 +196,7 @@ impl Situation<'_> {
                 [Act::Repair(self.promotion(succession, how, &unowned))],
             );
             if !unowned.is_empty() {
-change.on(heir, [Act::Repair(claim(self.layout, heir, &unowned))]);
+                change.on(heir, [Act::Repair(claim(self.layout, heir, &unowned))]);
             }
         }
         Some(change)
@@ -282,10 +286,18 @@ change.on(heir, [Act::Repair(claim(self.layout, heir, &unowned))]);
         let heir = self.heir_of(&slots)?;
         let (name, others) = (self.name(heir), self.holders(heir));
         if lost.is_empty() {
-let assignment = assign(self.layout, name, &slots.ranges(), Keys::Unknown, &others);
-let replicas = self.state.members().filter(|(_, node)| node.replica_of.and_then(|id| self.state.find(id)) == Some(heir));
-let replicas: Vec<&str> = replicas.map(|(node, _)| self.name(node)).collect();
-return Some(after_clearing(self.layout, name, &replicas, &slots.ranges(), assignment));
+            let assignment = assign(self.layout, name, &slots.ranges(), Keys::Unknown, &others);
+            let replicas = self.state.members().filter(|(_, node)| {
+                node.replica_of.and_then(|id| self.state.find(id)) == Some(heir)
+            });
+            let replicas: Vec<&str> = replicas.map(|(node, _)| self.name(node)).collect();
+            return Some(after_clearing(
+                self.layout,
+                name,
+                &replicas,
+                &slots.ranges(),
+                assignment,
+            ));
         }
         let old = lost
             .iter()
@@ -316,7 +328,7 @@ return Some(after_clearing(self.layout, name, &replicas, &slots.ranges(), assign
         change.on(name, gone.map(Act::Wait));
         // They come before FORGET, which alone would make it harder to bring the master back.
         let counts = have_no_keys(others, &slots.ranges());
-for check in counts.clone() {
+        for check in counts.clone() {
             change.on(&check.node, [Act::Wait(check.fact)]);
         }
         let forget = old.into_iter().map(|(name, id)| Act::Forget {
@@ -325,8 +337,8 @@ for check in counts.clone() {
         });
         change.on_each(self.member_names(), forget);
         let mut add = Step::new(name, Action::Send(add_slots(self.layout, &slots.ranges())));
-// The script may be resumed much later.
-add.before = counts;
+        // The script may be resumed much later.
+        add.before = counts;
         change.on(name, [Act::Repair(add.only_if([Fact::IsMaster]))]);
         Some(change)
     }
@@ -482,9 +494,12 @@ pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
         );
     }
     if !unowned.is_empty() {
-        let replicas = layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
-change.tasks.extend(clear_marks(layout, name, &layout.names(&replicas), &unowned).tasks);
-let step = claim(layout, name, &unowned);
+        let replicas =
+            layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
+        change
+            .tasks
+            .extend(clear_marks(layout, name, &layout.names(&replicas), &unowned).tasks);
+        let step = claim(layout, name, &unowned);
         change.on(
             name,
             [Act::Repair(

@@ -17,6 +17,8 @@ use crate::layout::Layout;
 pub(crate) struct Restore {
     pub(crate) master: usize,
     pub(crate) is_master_loading: bool,
+    /// The real masters do not reach or know each other well enough for an election. Those of a drill always do.
+    pub(crate) lacks_votes: bool,
     /// `None` if no node of the shard can start.
     pub(crate) heir: Option<Heir>,
     /// The nodes whose copies may have writes that the heir lacks.
@@ -53,7 +55,10 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
         started(restores).partition(|(_, _, work)| **work == Work::Find);
     let mut change = Change::new(title(layout, down.iter().map(|(_, heir, _)| *heir)));
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
-        change.on(layout.name(*node), [Act::Wait(Fact::IsNotBeyond(position.clone()))]);
+        change.on(
+            layout.name(*node),
+            [Act::Wait(Fact::IsNotBeyond(position.clone()))],
+        );
     }
     change.on_each(rivals(layout, restores), [bar("yes")]);
     let witness = layout.running().first().map(|node| layout.name(*node));
@@ -68,7 +73,10 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
             start.into_iter().chain([Act::Wait(Fact::HasLoaded)]),
         );
         if let Work::StartFrom { appendonly } = *work {
-            change.on(layout.name(heir.node), [Act::Wait(Fact::LoadedWith { appendonly })]);
+            change.on(
+                layout.name(heir.node),
+                [Act::Wait(Fact::LoadedWith { appendonly })],
+            );
         }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
@@ -104,7 +112,9 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
     change.stakes.memory.clear();
     change.stakes.files.clear();
     for node in restores.iter().flat_map(|restore| &restore.at_risk) {
-        change.stakes.overwrite(layout.name(*node), layout.runs(*node));
+        change
+            .stakes
+            .overwrite(layout.name(*node), layout.runs(*node));
     }
     // A replica that runs takes over at once.
     let too_slow = started(restores)

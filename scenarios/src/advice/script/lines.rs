@@ -117,8 +117,8 @@ impl<'a> Lines<'a> {
             Fact::Answers => "answers".to_owned(),
             Fact::Runs => "runs".to_owned(),
             Fact::HasLoaded => "has loading:0".to_owned(),
-Fact::LoadedWith { appendonly: true } => "loaded_with yes".to_owned(),
-Fact::LoadedWith { appendonly: false } => "loaded_with no".to_owned(),
+            Fact::LoadedWith { appendonly: true } => "loaded_with yes".to_owned(),
+            Fact::LoadedWith { appendonly: false } => "loaded_with no".to_owned(),
             Fact::IsMaster => "is_master".to_owned(),
             Fact::InSync => "in_sync".to_owned(),
             Fact::Serves => "sees cluster_state:ok".to_owned(),
@@ -126,7 +126,7 @@ Fact::LoadedWith { appendonly: false } => "loaded_with no".to_owned(),
             Fact::Knows(other) => format!("knows {}", handle(other)),
             Fact::Follows(master) => format!("follows {}", handle(master)),
             Fact::Forgot(id) => format!("forgot {}", old_id(id)?),
-Fact::LostContact(name) => format!("lost_contact {}", old_id(&Word::old_id(name))?),
+            Fact::LostContact(name) => format!("lost_contact {}", old_id(&Word::old_id(name))?),
             Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
@@ -139,13 +139,13 @@ Fact::LostContact(name) => format!("lost_contact {}", old_id(&Word::old_id(name)
             Fact::HasNoMoreKeys { slots, than } => {
                 format!("has_no_more_keys_than {} {}", handle(than), ranges(slots))
             }
-Fact::HasPosition(seen) => format!("has_position {} {}", seen.id, seen.offset),
-Fact::IsNotBeyond(seen) => format!("is_not_beyond {} {}", seen.id, seen.offset),
+            Fact::HasPosition(seen) => format!("has_position {} {}", seen.id, seen.offset),
+            Fact::IsNotBeyond(seen) => format!("is_not_beyond {} {}", seen.id, seen.offset),
             Fact::CopiedBy(holder) => format!("copied_by {}", handle(holder)),
             Fact::KeysAreOn(holder) => format!("keys_are_on {}", handle(holder)),
             Fact::OwnerIsGone(slot) => format!("owner_is_gone {slot}"),
-Fact::OwnerRuns(slot) => format!("owner_runs {slot}"),
-Fact::Owns(slots) => format!("owns {}", ranges(slots)),
+            Fact::OwnerRuns(slot) => format!("owner_runs {slot}"),
+            Fact::Owns(slots) => format!("owns {}", ranges(slots)),
             Fact::SeesOwner { slot, owner } => {
                 format!("sees_owner {slot} {}", old_id(&Word::old_id(owner))?)
             }

@@ -12,8 +12,8 @@ use redrill_reports::rehearsal::script_comment;
 use super::lines::{Lines, folded_call, sentence_words};
 use super::runtime::{self, function};
 use super::shell::{Shell, UnknownNode, quoted};
-use crate::advice::change::step::{Action, Check, Fact, Step, Word, config};
 use crate::advice::change::act::NO_FAILOVER;
+use crate::advice::change::step::{Action, Check, Fact, Step, Word, config};
 use crate::advice::change::{Change, Work};
 
 const USAGE: &str = "\
@@ -103,7 +103,8 @@ const fn is_local(fact: &Fact) -> bool {
             | Fact::MayHaveKeys(_)
             | Fact::HasNoKeys(_)
             | Fact::HasNoMoreKeys { .. }
-            | Fact::HasPosition(_) | Fact::IsNotBeyond(_)
+            | Fact::HasPosition(_)
+            | Fact::IsNotBeyond(_)
             | Fact::CopiedBy(_)
             | Fact::KeysAreOn(_)
             | Fact::OwnerIsGone(_)
@@ -147,7 +148,7 @@ impl Shell<'_> {
             self.cluster_of(&change.all_steps())?,
             function("same_nodes", &self.same_nodes(&steps)?),
             function("previews", &self.previews(&steps)?),
-function("bars", &self.bars(&steps)),
+            function("bars", &self.bars(&steps)),
         );
         let notes = change.cautions.iter().chain(&change.remarks);
         let notes: String = notes
@@ -191,12 +192,20 @@ function("bars", &self.bars(&steps)),
     fn bars(&self, steps: &[Numbered]) -> String {
         let setting = |value| {
             let command = config(&["SET", NO_FAILOVER, value]);
-            steps.iter().filter(move |each| each.step.action.command() == command)
+            steps
+                .iter()
+                .filter(move |each| each.step.action.command() == command)
         };
         let lines = setting("yes").filter_map(|bar| {
             let node = &bar.step.node;
-            let end = setting("no").find(|end| end.step.node == *node && end.number > bar.number)?;
-            Some(format!("  barred {} {} {}\n", bar.number, end.number, quoted(&self.handle(node))))
+            let end =
+                setting("no").find(|end| end.step.node == *node && end.number > bar.number)?;
+            Some(format!(
+                "  barred {} {} {}\n",
+                bar.number,
+                end.number,
+                quoted(&self.handle(node))
+            ))
         });
         lines.collect()
     }

@@ -93,7 +93,8 @@ impl Application {
         let each = seen
             .iter()
             .map(|it| self.after(it))
-            .collect::<Result<Vec<_>, _>>()?;
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(|_| "it left a cluster that no drill can describe")?;
         let after = each.first().ok_or("it was interrupted")?;
         if each.iter().any(|it| it.text() != after.text()) {
             return Err("the roles that it leaves differ from run to run".to_owned());
@@ -204,7 +205,7 @@ fn settings(change: &Change) -> impl Iterator<Item = (&'static str, &str)> {
 }
 
 /// The cluster on which the steps of a change run.
-fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
+pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
     let (mut layout, mut set) = (before.clone(), indexmap::IndexSet::new());
     for (name, act) in change.acts() {
         let with_condition = |layout: &Layout, condition| {
@@ -331,6 +332,7 @@ pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeI
             let master = spec.replica_of.unwrap_or(node);
             if let Some(heir) = heir(master) {
                 (spec.replica_of, spec.slots) = (Some(heir), Vec::new());
+                trouble.importing.clear();
             }
             continue;
         };

@@ -13,8 +13,8 @@ use redrill_reports::text::counted;
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
-use crate::diagnosis::phrases::{MOST_NAMED, down, some_of, warning};
 use crate::diagnosis::copies;
+use crate::diagnosis::phrases::{MOST_NAMED, down, some_of, warning};
 use crate::import::facts::ghosts::short_id;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::live::{Given, Occupant};
@@ -132,14 +132,14 @@ fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<String> {
 
 /// The outage of a cluster in which no node knows another one.
 pub(crate) fn all_alone(imported: &Imported<'_>) -> Option<Diagnostic> {
-let known = imported.known;
+    let known = imported.known;
     if !known.has_only_lone_nodes() {
         return None;
     }
     let all = &known.lone;
     let shards = lone_shards::find(known).unwrap_or_default();
     let of_shards = shards.iter().map(|shard| {
-let holders = addresses(shard.nodes.iter().map(|node| &all[*node]));
+        let holders = addresses(shard.nodes.iter().map(|node| &all[*node]));
         let slots = describe_slots(&shard.slots.ranges());
         format!("The keys of {slots} are on {}.", list(&holders))
     });
@@ -153,5 +153,8 @@ let holders = addresses(shard.nodes.iter().map(|node| &all[*node]));
         .evidence(others.map(|lone| format!("{}.", keys_of(lone))))
         .consequence("They are new, or have lost their nodes.conf. They do not join by themselves.")
         .cautions(do_not_meet(all));
-    Some(Diagnostic { copies: copies::rows(imported), ..found })
+    Some(Diagnostic {
+        copies: copies::rows(imported),
+        ..found
+    })
 }

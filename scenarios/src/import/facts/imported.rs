@@ -145,10 +145,7 @@ impl<'a> Imported<'a> {
     }
 
     pub(crate) fn names(&self, nodes: impl IntoIterator<Item = usize>) -> Vec<&str> {
-        nodes
-            .into_iter()
-            .map(|node| self.any_name(node))
-            .collect()
+        nodes.into_iter().map(|node| self.any_name(node)).collect()
     }
 
     /// For the picture of the cluster.

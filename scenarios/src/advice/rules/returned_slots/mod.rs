@@ -41,9 +41,9 @@ impl Return<'_> {
         let (own, others): (Vec<&NamedNode>, Vec<&NamedNode>) =
             reached.iter().partition(|named| self.follows_heir(named));
 
-let own: Vec<&str> = own.iter().map(|named| named.name.as_str()).collect();
-let slots = self.slots.ranges();
-let mut change = after_clearing(layout, &self.heir.name, &own, &slots, assignment);
+        let own: Vec<&str> = own.iter().map(|named| named.name.as_str()).collect();
+        let slots = self.slots.ranges();
+        let mut change = after_clearing(layout, &self.heir.name, &own, &slots, assignment);
         for replica in others {
             let step = Step::new(&replica.name, deletion(&slots));
             change.on(&replica.name, [Act::Repair(step)]);
@@ -75,7 +75,7 @@ let mut change = after_clearing(layout, &self.heir.name, &own, &slots, assignmen
     }
 
     fn own_view(&self, named: &NamedNode) -> Option<&View> {
-self.imported.known.view_of(named.node.id)
+        self.imported.known.view_of(named.node.id)
     }
 
     /// Whether its table may be equal to the claim of the heir.
@@ -98,7 +98,12 @@ self.imported.known.view_of(named.node.id)
 }
 
 /// It has no step for a version without the bug.
-pub(super) fn clear_marks(layout: &Layout, heir: &str, replicas: &[&str], slots: &[SlotRange]) -> Change {
+pub(super) fn clear_marks(
+    layout: &Layout,
+    heir: &str,
+    replicas: &[&str],
+    slots: &[SlotRange],
+) -> Change {
     let mut change = Change::default();
     if may_have_bug(layout) {
         for replica in replicas {
@@ -111,7 +116,13 @@ pub(super) fn clear_marks(layout: &Layout, heir: &str, replicas: &[&str], slots:
     change
 }
 
-pub(super) fn after_clearing(layout: &Layout, heir: &str, replicas: &[&str], slots: &[SlotRange], assignment: Change) -> Change {
+pub(super) fn after_clearing(
+    layout: &Layout,
+    heir: &str,
+    replicas: &[&str],
+    slots: &[SlotRange],
+    assignment: Change,
+) -> Change {
     let clearing = clear_marks(layout, heir, replicas, slots);
     let mut checks = Change::default();
     if !clearing.tasks.is_empty() {

@@ -81,9 +81,8 @@ impl Shard {
         let is_open = |copy: &&ShardCopy| {
             let may_tell = copy.content == Content::NotSeen
                 || copy.seen().is_some_and(|seen| seen.needs_files);
-            let is_contained = copies().any(|other| {
-                other.node != copy.node && contains(other, copy) == Contains::Proved
-            });
+            let is_contained = copies()
+                .any(|other| other.node != copy.node && contains(other, copy) == Contains::Proved);
             may_tell && !is_contained
         };
         let open: Vec<ShardCopy> = copies().filter(is_open).cloned().collect();

@@ -25,7 +25,8 @@ impl Imported<'_> {
     }
 
     pub(super) fn any_line(&self, node: usize) -> &SavedNode {
-        self.lone(node).map_or_else(|| &self.nodes[node].node, |lone| &lone.line)
+        self.lone(node)
+            .map_or_else(|| &self.nodes[node].node, |lone| &lone.line)
     }
 
     /// `group` counts only lone nodes.
@@ -58,7 +59,8 @@ impl Imported<'_> {
         let present = position(answers);
         let has_not_advanced = (loaded.as_ref().zip(present.as_ref()))
             .is_some_and(|(loaded, present)| loaded.offset == present.offset);
-        let refuses_writes = answers.settings.stated("cluster-require-full-coverage") == Some("yes");
+        let refuses_writes =
+            answers.settings.stated("cluster-require-full-coverage") == Some("yes");
         let (place, position, continues) = if lone.has_replicas() {
             (Place::Memory, present, loaded)
         } else if has_not_advanced || refuses_writes {

@@ -126,7 +126,10 @@ impl Imported<'_> {
     pub(crate) fn lost_shards(&self) -> Vec<Shard> {
         if self.known.has_only_lone_nodes() {
             let groups = lone_shards::find(self.known).unwrap_or_default();
-            return groups.iter().map(|group| self.shard_of_lone(&group.nodes)).collect();
+            return groups
+                .iter()
+                .map(|group| self.shard_of_lone(&group.nodes))
+                .collect();
         }
         let shard = |master: usize| {
             let nodes = [master].into_iter().chain(self.state.replicas_of(master));

@@ -20,7 +20,11 @@ pub(super) enum Contains {
 }
 
 pub(super) fn contains(own: &ShardCopy, other: &ShardCopy) -> Contains {
-    let answer = if own.node == other.node { Contains::Proved } else { by_evidence(own, other) };
+    let answer = if own.node == other.node {
+        Contains::Proved
+    } else {
+        by_evidence(own, other)
+    };
     if answer == Contains::Proved && other.seen().is_some_and(|seen| seen.has_other_file) {
         Contains::Likely
     } else {

@@ -71,7 +71,8 @@ impl Evidence<'_> {
         let alive_s = self
             .contact
             .map_or(recent_s, |contact| contact.answered_ms / 1000);
-        latest_look(self.imported.known, self.id).filter(|look| look.at_s.saturating_add(CLOCKS_S) >= alive_s)
+        latest_look(self.imported.known, self.id)
+            .filter(|look| look.at_s.saturating_add(CLOCKS_S) >= alive_s)
     }
 
     fn in_memory(&self) -> Content {
@@ -171,7 +172,10 @@ impl Evidence<'_> {
                 return (Place::AppendOnlyFile, seen);
             }
             (file, Some(Ok(snapshot))) if file.is_none() || !appends => {
-                let seen = Seen { has_other_file: file.is_some(), ..self.of_snapshot(snapshot) };
+                let seen = Seen {
+                    has_other_file: file.is_some(),
+                    ..self.of_snapshot(snapshot)
+                };
                 return (Place::Snapshot, seen);
             }
             (None, None) => nothing.keys = Some(0),
@@ -193,16 +197,16 @@ impl Evidence<'_> {
 }
 
 impl Seen {
-pub(super) fn of_append_only_file(file: &AppendOnlyFile) -> Self {
-    let base = file.base.as_ref();
-    Self {
-        keys: (file.command_bytes == 0).then(|| base.map_or(0, |base| base.keys)),
-        has_all_until_s: Some(file.changed_s),
-        has_none_after_s: Some(file.changed_s),
-        began_empty_s: base.filter(|base| base.keys == 0).map(|base| base.saved_s),
-        ..Self::default()
+    pub(super) fn of_append_only_file(file: &AppendOnlyFile) -> Self {
+        let base = file.base.as_ref();
+        Self {
+            keys: (file.command_bytes == 0).then(|| base.map_or(0, |base| base.keys)),
+            has_all_until_s: Some(file.changed_s),
+            has_none_after_s: Some(file.changed_s),
+            began_empty_s: base.filter(|base| base.keys == 0).map(|base| base.saved_s),
+            ..Self::default()
+        }
     }
-}
 }
 
 pub(super) fn latest_look(known: &RealCluster, node: NodeId) -> Option<&Look> {

@@ -332,9 +332,13 @@ fn a_file_that_the_look_cannot_read_may_still_be_the_best_copy() {
         "{} base=unreadable aof-time=5 aof-bytes=9",
         snapshot(300, 'a', 900)
     );
-let with_replica = |offset| pair().look(M2, &beside).look(R2A, &snapshot(300, 'a', offset));
-with_replica(500).gives("keep [m2], save [m2]");
-with_replica(950).gives("keep [r2a], save [m2]");
+    let with_replica = |offset| {
+        pair()
+            .look(M2, &beside)
+            .look(R2A, &snapshot(300, 'a', offset))
+    };
+    with_replica(500).gives("keep [m2], save [m2]");
+    with_replica(950).gives("keep [r2a], save [m2]");
 }
 
 #[test]

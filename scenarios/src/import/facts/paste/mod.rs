@@ -95,7 +95,13 @@ impl File {
         let lines = lines.lines().filter(|line| !line.is_empty());
         let looks: Vec<Option<Look>> = lines.map(Look::parse).collect();
         let lone = || cluster.lone.iter().map(|lone| &lone.line);
-        let is_foreign = |look: &Look| cluster.nodes.iter().chain(lone()).all(|node| node.id != look.node);
+        let is_foreign = |look: &Look| {
+            cluster
+                .nodes
+                .iter()
+                .chain(lone())
+                .all(|node| node.id != look.node)
+        };
         let left_out = if looks.contains(&None) {
             Some(LeftOut::DamagedLook(self.name.clone()))
         } else {

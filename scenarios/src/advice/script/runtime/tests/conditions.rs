@@ -47,7 +47,10 @@ struct Question {
 /// `stale` is a replica with all keys that has lost its link, and refuses clients. `alone` is empty, and in no cluster.
 fn cluster() -> Option<Servers> {
     let mut servers = Servers::new()?;
-    servers.start("master", "--cluster-require-full-coverage no --cluster-announce-hostname failover-0.invalid");
+    servers.start(
+        "master",
+        "--cluster-require-full-coverage no --cluster-announce-hostname failover-0.invalid",
+    );
     servers.start("replica", "--appendonly yes");
     servers.start("stale", "--replica-serve-stale-data no");
     for name in ["alone", "silent", "locked", "closed"] {
@@ -142,7 +145,10 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         slots: slots(),
         replica: "closed".to_owned(),
     };
-let position = |offset| Position { id: stream.to_owned(), offset };
+    let position = |offset| Position {
+        id: stream.to_owned(),
+        offset,
+    };
     let sees_owner = Fact::SeesOwner {
         slot: SLOT,
         owner: "master".to_owned(),
@@ -167,12 +173,12 @@ let position = |offset| Position { id: stream.to_owned(), offset };
         case(Fact::HasNoKeys(slots()), "alone", "stale"),
         case(no_more, "alone", "stale"),
         case(Fact::HasPosition(position(0)), "replica", "alone"),
-case(Fact::IsNotBeyond(position(1 << 40)), "replica", "alone"),
-case(Fact::LoadedWith { appendonly: true }, "replica", "master"),
-case(Fact::LoadedWith { appendonly: false }, "master", "replica"),
-case(Fact::LostContact("master".to_owned()), "alone", "replica"),
-case(Fact::OwnerRuns(SLOT), "replica", "alone"),
-case(Fact::Owns(slots()), "master", "replica"),
+        case(Fact::IsNotBeyond(position(1 << 40)), "replica", "alone"),
+        case(Fact::LoadedWith { appendonly: true }, "replica", "master"),
+        case(Fact::LoadedWith { appendonly: false }, "master", "replica"),
+        case(Fact::LostContact("master".to_owned()), "alone", "replica"),
+        case(Fact::OwnerRuns(SLOT), "replica", "alone"),
+        case(Fact::Owns(slots()), "master", "replica"),
         case(copied, "alone", "replica"),
         case(on_other, "alone", "replica"),
         case(Fact::OwnerIsGone(SLOT), "alone", "replica"),
@@ -294,10 +300,20 @@ fn healthy_nodes_make_each_fact_true_and_false(servers: &Servers) {
         questions.extend(case.false_on.map(|node| ask(node, Truth::False)));
     }
     questions.extend(about("master").map(|fact| servers.question("replica", &fact, Truth::True)));
-let position = |offset| Position { id: servers.stream(), offset };
-let partly_owned = vec![SlotRange { first: 9990, last: 10_000 }];
-let nearly_true = [Fact::HasPosition(position(1 << 40)), Fact::IsNotBeyond(position(1)), Fact::Owns(partly_owned)];
-questions.extend(nearly_true.map(|fact| servers.question("master", &fact, Truth::False)));
+    let position = |offset| Position {
+        id: servers.stream(),
+        offset,
+    };
+    let partly_owned = vec![SlotRange {
+        first: 9990,
+        last: 10_000,
+    }];
+    let nearly_true = [
+        Fact::HasPosition(position(1 << 40)),
+        Fact::IsNotBeyond(position(1)),
+        Fact::Owns(partly_owned),
+    ];
+    questions.extend(nearly_true.map(|fact| servers.question("master", &fact, Truth::False)));
     servers.assert_all("sh", called_by, &questions);
     if is_installed("zsh") {
         servers.assert_all("zsh", called_by, &questions);

@@ -228,13 +228,25 @@ fn a_repair_that_stops_names_the_nodes_that_it_leaves_barred() {
     let Some(servers) = two_nodes("KILL") else {
         return;
     };
-    let bar = |value| ("master", Act::Set { setting: Setting::new(NO_FAILOVER, value), kept: Kept::No });
+    let bar = |value| {
+        (
+            "master",
+            Act::Set {
+                setting: Setting::new(NO_FAILOVER, value),
+                kept: Kept::No,
+            },
+        )
+    };
     for place in 0..3 {
         let mut acts = vec![bar("yes"), bar("no")];
         acts.insert(place, take_slot(u16::MAX));
         servers.write_repair(acts);
         let Ended { printed, .. } = servers.run("sh repair.sh");
-        assert_eq!(printed.contains("master stays barred"), place == 1, "{printed}");
+        assert_eq!(
+            printed.contains("master stays barred"),
+            place == 1,
+            "{printed}"
+        );
     }
 }
 
@@ -246,6 +258,10 @@ fn an_empty_line_after_a_pasted_block_is_no_confirmation() {
     let block = servers.with_shell(&[], |shell| shell.block(&change([save(), take_slot(1)])));
     let block = block.unwrap().join("\n").replace("</dev/tty", "");
     std::fs::write(servers.folder("out").join("pasted"), block).unwrap();
-    servers.run("echo | sh pasted").assert(1, &["type yes"], &["Step 2"]);
-    servers.run("{ echo; echo yes; } | sh pasted").assert(0, &["Step 2"], &[]);
+    servers
+        .run("echo | sh pasted")
+        .assert(1, &["type yes"], &["Step 2"]);
+    servers
+        .run("{ echo; echo yes; } | sh pasted")
+        .assert(0, &["Step 2"], &[]);
 }
