@@ -66,6 +66,7 @@ fn of_seen(shard: &Shard, copy: &ShardCopy, seen: &Seen) -> String {
         (Some(own), _) if is_compared => format!("offset {}", grouped(own.offset)),
         _ if seen.is_final && copy.is_master => "saved at its shutdown".to_owned(),
         _ if seen.is_final => "in sync to the end".to_owned(),
+        (_, Some(time_s)) if seen.has_all_until_s.is_none() => format!("before {}", utc(time_s)),
         (_, Some(time_s)) => utc(time_s),
         (Some(own), None) => format!("offset {}", grouped(own.offset)),
         (None, None) => "unknown".to_owned(),

@@ -56,7 +56,13 @@ impl Diagnosis {
         let reasons = outage::reasons(imported, &cluster);
         let is_partial = imported.known.is_partial();
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
-        let damage = damage.map(|(kind, found)| found.next(ask_for_plan(kind.rule().remedy)));
+        let damage = damage.map(|(kind, found)| {
+            let caution =
+                node_down::newer_files(imported).filter(|_| kind == damaged_nodes::Kind::Down);
+            found
+                .cautions(caution)
+                .next(ask_for_plan(kind.rule().remedy))
+        });
         let conflicts = conflicts(&cluster)
             .into_iter()
             .map(|found| found.next(ask_for_plan(restart_changes_setting::REMEDY)));

@@ -122,9 +122,11 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
             .flat_map(|master| running_replicas(imported, master))
     };
     let has_data = |heir: &usize| {
-        !imported.nodes[*heir]
-            .condition
-            .is_some_and(Condition::lacks_data)
+        let named = &imported.nodes[*heir];
+        let answers = imported.known.answers.get(&named.node.id);
+        let is_empty =
+            answers.is_some_and(|answers| answers.keys() == Some(0) && !answers.is_loading());
+        !is_empty && !named.condition.is_some_and(Condition::lacks_data)
     };
     let holders = imported.names(heirs().filter(has_data));
     let keep = format!(

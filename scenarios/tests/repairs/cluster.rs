@@ -181,6 +181,28 @@ impl Cluster<'_> {
         self.disturbed_us.saturating_sub(self.start_us) / 1000
     }
 
+    /// By a step of the drill.
+    pub(crate) fn has_lost_or_gained_node_since(&self, since_ms: u64) -> bool {
+        let records = self.records();
+        let mut later = records
+            .iter()
+            .rev()
+            .take_while(|record| record.at_us > self.start_us + since_ms * 1000);
+        later.any(|record| {
+            let (Event::FaultBegan { step, .. } | Event::FaultEnded { step }) = &record.event
+            else {
+                return false;
+            };
+            let step = self.scenario.steps.get(usize::from(*step));
+            step.is_some_and(|step| {
+                matches!(
+                    step.action,
+                    StepAction::Crash { .. } | StepAction::Restart { .. }
+                )
+            })
+        })
+    }
+
     pub(crate) fn nodes(&self) -> std::ops::Range<usize> {
         0..self.scenario.cluster.nodes.len()
     }

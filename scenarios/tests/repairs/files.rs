@@ -70,10 +70,19 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
             keys.len()
         )
     };
+    let own = cluster.state_of(node)?;
+    let slot = own
+        .slots
+        .first()
+        .map(|range| format!("slot={}", range.first));
     Some(Files {
-        id: cluster.state_of(node)?.id,
+        id: own.id,
         keys,
-        fields: format!("at={} {fields}", unix_us / 1_000_000),
+        fields: format!(
+            "at={} {} {fields}",
+            unix_us / 1_000_000,
+            slot.unwrap_or_default()
+        ),
     })
 }
 

@@ -32,6 +32,8 @@ pub(crate) struct Operator<'a, 'c> {
 pub(crate) struct Deeds {
     pub(crate) scripts: usize,
     pub(crate) has_stopped: bool,
+    /// Whether a script has stopped, and the drill has crashed or started a node since the first look.
+    pub(crate) is_overtaken: bool,
     /// Whether the last answer calls the cluster down.
     pub(crate) is_called_down: bool,
     pub(crate) blames_network: bool,
@@ -165,6 +167,9 @@ impl<'a, 'c> Operator<'a, 'c> {
             }
             self.did.has_stopped = pasted.has_stopped;
             if pasted.has_stopped {
+                self.did.is_overtaken |= self
+                    .cluster
+                    .has_lost_or_gained_node_since(self.broken.past.looked_ms);
                 break;
             }
         }
@@ -175,7 +180,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             safe.extend(self.copies().into_values().flatten());
         }
         let lost: Vec<&String> = needed.difference(&safe).collect();
-        if !lost.is_empty() {
+        if !lost.is_empty() && !self.did.is_overtaken {
             let _ = writeln!(self.story, "lost without a confirmation: {lost:?}");
             self.did.breach = Some("a script overwrites a copy without a confirmation");
         }

@@ -20,7 +20,7 @@ pub(crate) enum Verdict {
     OnlyRepair,
     /// The cluster stays down, also after each simple way.
     NoWay(&'static str),
-    /// The cluster stays down, although a simple way repairs it.
+    /// No script repairs it, although a simple way does.
     NoRepair(&'static str),
     Wrong(&'static str),
     Worse(&'static str),
@@ -174,6 +174,10 @@ fn by_writes(case: &Case, followed: &Followed, waited: &Waited, others: &[Outcom
         shards.any(|(shard, count)| outcome.kept.get(shard).unwrap_or(&0) < count)
     };
     match (repairs.any(keeps_more), did.scripts) {
+        // A simple way takes no time and checks nothing, so it wins each race.
+        (true, _) if did.is_overtaken => {
+            NoRepair("a later fault stops the script, and a simple way keeps more")
+        }
         (true, 0) => Worse("it recovers without a script, and a simple way keeps more"),
         (true, _) => Worse("a simple way keeps more"),
         (false, _) if waited.outcome.is_up => NeedsNoRepair,

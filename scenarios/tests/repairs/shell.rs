@@ -68,6 +68,8 @@ struct Terminal<'a, 'c> {
     answer: &'a Answer,
     pasted: Pasted,
     last_work: Option<Work>,
+    /// Since the last change.
+    slept_s: u64,
 }
 
 /// The operator confirms each step that asks for that, and does no more for it.
@@ -79,6 +81,7 @@ pub(crate) fn paste(cluster: &mut Cluster<'_>, answer: &Answer, block: &str) -> 
         answer,
         pasted: Pasted::default(),
         last_work: None,
+        slept_s: 0,
     };
     let mut options = String::new();
     loop {
@@ -137,9 +140,10 @@ impl Terminal<'_, '_> {
             let words: Vec<&str> = request.split_terminator('\x1f').collect();
             let pasted = &mut self.pasted;
             pasted.has_waited_first |= words[0] == "sleep" && pasted.changes.is_empty();
-            pasted
-                .changes
-                .extend((!only_reads(&words)).then(|| words.join(" ")));
+            if !only_reads(&words) {
+                pasted.changes.push(words.join(" "));
+                self.slept_s = 0;
+            }
             let reply = match self.serve(&words) {
                 Ok(text) => format!("0{text}\n\0"),
                 Err(text) => format!("1{text}\n\0"),
@@ -151,13 +155,21 @@ impl Terminal<'_, '_> {
         code
     }
 
+    /// Each round of a wait costs a dozen processes, so a long wait has longer rounds.
+    fn sleep(&mut self, seconds: u64) {
+        let seconds = seconds.max(self.slept_s / 4);
+        self.slept_s += seconds;
+        self.cluster.sleep(seconds * 1000);
+    }
+
     fn do_by_hand(&mut self, work: Work) {
         if work.sentence.starts_with("Start ")
             && let Some(node) = self.answer.node(&work.node, self.cluster)
         {
             self.cluster.start(node);
         }
-        if let Some((victims, _)) = work.sentence.split_once("(kill -9)") {
+        let ends = ["until this script ends", "(kill -9)"];
+        if let Some((victims, _)) = ends.iter().find_map(|end| work.sentence.split_once(end)) {
             for node in self.answer.named_in(victims, self.cluster) {
                 self.cluster.kill(node);
             }
@@ -169,7 +181,7 @@ impl Terminal<'_, '_> {
     fn serve(&mut self, words: &[&str]) -> Result<String, String> {
         match words {
             ["date"] => return Ok((self.cluster.now_ms() / 1000).to_string()),
-            ["sleep", seconds] => self.cluster.sleep(seconds.parse::<u64>().unwrap() * 1000),
+            ["sleep", seconds] => self.sleep(seconds.parse().unwrap()),
             ["by-hand", step, node, sentence] => self.do_by_hand(Work {
                 step: (*step).to_owned(),
                 node: (*node).to_owned(),

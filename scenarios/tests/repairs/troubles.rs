@@ -152,6 +152,17 @@ fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
     let both = format!("{master},{other}");
     dice.one_of(&[
         vec![crash(&both)],
+        vec![
+            run("SAVE", replica),
+            crash(replica),
+            restart(master, "disk = 'empty'"),
+        ],
+        vec![
+            run("SAVE", "all"),
+            crash(master),
+            crash(other),
+            crash(replica),
+        ],
         vec![crash(&format!("{master},{replica}"))],
         vec![bar.clone(), crash(master)],
         vec![crash(master), restart(replica, "")],

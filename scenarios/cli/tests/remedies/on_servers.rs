@@ -130,7 +130,9 @@ impl Cluster {
     }
 
     fn readable_keys(&self) -> usize {
-        (0..3).for_each(|node| self.until(node, "CLUSTER INFO", "cluster_state:ok"));
+        self.running
+            .keys()
+            .for_each(|node| self.until(*node, "CLUSTER INFO", "cluster_state:ok"));
         let commands: String = (0..2 * KEYS).map(|key| format!("GET key{key}\n")).collect();
         self.send(1, &commands).matches("value").count()
     }
@@ -268,5 +270,27 @@ fn a_resync_loop_in_the_log_of_the_master_ends_with_the_script() {
     cluster.until_same_keys(0, 3);
     writer.kill().unwrap();
     writer.wait().unwrap();
+    assert_eq!(cluster.readable_keys(), KEYS);
+}
+
+#[test]
+fn a_dead_replica_starts_only_after_the_wiped_node_at_the_address_of_its_master_has_stopped() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(6);
+    let master = cluster.send(0, "CLUSTER MYID");
+    cluster.send(3, "SAVE");
+    cluster.kill(3);
+    cluster.restart_without(&[0], &["nodes.conf"]);
+    cluster.until(1, "CLUSTER NODES", "noaddr");
+    cluster.incident(&[1], &["--gone", &master]);
+    let asked = cluster.script(&[]);
+    assert!(
+        String::from_utf8_lossy(&asked.stdout).contains("Stop the node at the old address"),
+        "{asked:?}"
+    );
+    assert_eq!(asked.status.code(), Some(3));
+    cluster.kill(0);
+    cluster.launch(3);
+    cluster.passes(&["--done", "1"]);
     assert_eq!(cluster.readable_keys(), KEYS);
 }

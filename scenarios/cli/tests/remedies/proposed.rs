@@ -335,3 +335,48 @@ fn the_buffer_limit_is_lifted_only_if_the_master_drops_clients_and_the_replica_c
     assert_eq!(advice(8, "master_link_status:down"), "");
     assert_eq!(advice(8, "master_link_status:up"), "");
 }
+
+#[test]
+fn a_shard_with_fewer_replicas_than_the_others_may_have_one_that_no_list_shows() {
+    for (shards_with_replica, is_asked) in [(0, false), (2, true), (3, false)] {
+        let mut list = masters("master,fail");
+        list.extend(
+            (1..=shards_with_replica).map(|master| line(master + 3, "slave", Some(master), "")),
+        );
+        let mut nodes = Nodes::of_masters(&list);
+        nodes.answers.remove(&address(3));
+        let advice = nodes.advice(&list);
+        assert_eq!(advice.contains("not in the table"), is_asked, "{advice}");
+    }
+}
+
+#[test]
+fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a_snapshot_since() {
+    let list =
+        masters("master") + &line(4, "slave,fail", Some(2), "").replace(" 0 0 ", " 901000 900000 ");
+    for (uptime_s, appends, is_warned) in [(50, 0, true), (500, 0, false), (50, 1, false)] {
+        let info = format!(
+            "server_time_usec:1000000000 uptime_in_seconds:{uptime_s} aof_enabled:{appends}"
+        );
+        let mut nodes = Nodes::of_masters(&list).with(2, &list, 1000, &info);
+        let cluster = RealCluster::parse(&own(1, &list), "nodes")
+            .unwrap()
+            .with_running(&address(1), &mut nodes);
+        let troubles = cluster.diagnose(&[]).unwrap().diagnosis.troubles;
+        assert_eq!(
+            troubles[0]
+                .cautions
+                .concat()
+                .contains("Copy the files of r2"),
+            is_warned,
+            "{info}"
+        );
+    }
+}
+
+#[test]
+fn the_slots_of_a_forgotten_master_wait_for_its_dead_replica() {
+    let mut list: String = masters("master").split_inclusive('\n').take(2).collect();
+    list += &line(4, "slave,fail", None, "");
+    assert_has(&advice(&list), "If r3 can be started: Start r3. Promote r3");
+}

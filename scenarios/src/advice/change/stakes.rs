@@ -19,6 +19,8 @@ pub(crate) struct Stakes {
     pub(crate) given_up: IndexSet<String>,
     /// These masters load their files, and would then overwrite the copy to keep.
     pub(crate) to_kill: IndexSet<String>,
+    /// Another node answers at the old address of these masters, and a replica that starts would copy it.
+    pub(crate) displaced: IndexSet<String>,
     /// These nodes are down, and overwrite their files when they start.
     pub(crate) files: IndexSet<String>,
     /// These run, and will copy another node.
@@ -36,6 +38,7 @@ impl Stakes {
             must_not_run: &self.must_not_run | &other.must_not_run,
             given_up: &self.given_up | &other.given_up,
             to_kill: &self.to_kill | &other.to_kill,
+            displaced: &self.displaced | &other.displaced,
             files: &self.files | &other.files,
             memory: &self.memory | &other.memory,
         }
@@ -65,7 +68,9 @@ impl Stakes {
                 "This overwrites what {nodes} may have, so the script first asks you to save that."
             )
         });
-        let data = given_up.into_iter().chain(at_risk);
+        let displaced = names(&self.displaced)
+            .map(|masters| format!("Start no replica of {masters} before the script says so."));
+        let data = [displaced, given_up, at_risk].into_iter().flatten();
         running
             .into_iter()
             .chain(data.reduce(|first, second| format!("{first} {second}")))
@@ -74,12 +79,15 @@ impl Stakes {
     fn confirmation(&self) -> Option<Task> {
         let kill = names(&self.to_kill)
             .map(|nodes| format!("Kill {nodes} (kill -9), before the data are loaded there."));
+        let stop = names(&self.displaced).map(|masters| {
+            format!("Stop the node at the old address of {masters} until this script ends: a replica copies whatever answers there.")
+        });
         let memory = names(&self.memory)
             .map(|nodes| format!("Send SAVE to {nodes}, and copy the data files to a safe place."));
         let files = names(&self.files).map(|nodes| {
             format!("Copy the data files of {nodes} to a safe place, unless they are gone.")
         });
-        let sentences: Vec<String> = [kill, memory, files].into_iter().flatten().collect();
+        let sentences: Vec<String> = [kill, stop, memory, files].into_iter().flatten().collect();
         Some(Task {
             nodes: vec![self.to_kill.iter().chain(self.at_risk()).next()?.clone()],
             acts: vec![Act::ByHand(Work::Save {

@@ -1,12 +1,11 @@
 //! The ways to restore the lost shards of a real cluster. No evidence shows whether a node can start, so each way has a
 //! condition: first the masters that we have not seen are needed, then they are not, and then no node is.
 
-use redrill_node::NodeFlags;
+use redrill_sim::judge::cluster_state::Role;
 use redrill_sim::words::list;
 
 use crate::advice::change::Work;
 use crate::advice::rules::restore::{Heir, Restore};
-use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
 use crate::import::facts::disagreements::Mistake;
@@ -67,15 +66,11 @@ fn is_unseen_and_down(copy: &ShardCopy) -> bool {
 }
 
 impl Search<'_> {
-    fn has_moved(&self, node: usize) -> bool {
-        self.imported.nodes[node].condition == Some(Condition::Replaced)
-    }
-
     /// A master that runs at another address has no files to look at. Its script counts its keys instead.
     fn with_moved_masters(&self, shards: &[Shard]) -> Vec<Shard> {
         let mut shards = shards.to_vec();
         for shard in &mut shards {
-            if self.has_moved(shard.master) && needed(shard).contains(&shard.master) {
+            if self.imported.is_displaced(shard.master) && needed(shard).contains(&shard.master) {
                 shard.named = Some(shard.master);
             }
         }
@@ -88,7 +83,8 @@ impl Search<'_> {
         for shard in shards {
             let kept = shard.kept()?;
             let is_open = |copy: &&ShardCopy| {
-                is_unseen_and_down(copy) && (shard.named.is_none() || self.has_moved(copy.node))
+                is_unseen_and_down(copy)
+                    && (shard.named.is_none() || self.imported.is_displaced(copy.node))
             };
             able.extend(kept.copy.iter().filter(is_open).map(|copy| copy.node));
             restores.push(self.restore(shard, &kept)?);
@@ -111,6 +107,9 @@ impl Search<'_> {
             Some(copy) => Some(self.heir(copy)?),
             None => None,
         };
+        let gives_up = heir.as_ref().is_none_or(|heir| !heir.may_have_keys);
+        let unplaced = self.unplaced().filter(|_| gives_up);
+        let at_risk = kept.at_risk.iter().copied().chain(unplaced);
         let heir_node = kept.copy.as_ref().map(|copy| copy.node);
         let siblings = shard.copies.iter().filter(|copy| {
             let is_replica = !copy.is_master && self.imported.lone(copy.node).is_none();
@@ -129,16 +128,27 @@ impl Search<'_> {
             is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
             lacks_votes: self.are_masters_apart(),
             heir,
-            at_risk: kept
-                .at_risk
-                .iter()
-                .filter_map(|node| self.in_layout(*node))
-                .collect(),
+            at_risk: at_risk.filter_map(|node| self.in_layout(node)).collect(),
             contained: contained.collect(),
             rivals: siblings
                 .filter(may_stand)
                 .filter_map(|copy| self.in_layout(copy.node))
                 .collect(),
+        })
+    }
+
+    /// The dead nodes whose shard no list shows. Each may have a copy of any.
+    fn unplaced(&self) -> impl Iterator<Item = usize> {
+        let Imported {
+            nodes,
+            state,
+            known,
+            ..
+        } = self.imported;
+        (0..nodes.len()).filter(|node| {
+            let named = &nodes[*node];
+            let lacks_shard = named.lacks_shard || state.members[*node].role == Role::Idle;
+            named.is_lost && lacks_shard && !known.told.is_gone(named.node.id)
         })
     }
 
@@ -153,14 +163,14 @@ impl Search<'_> {
     fn heir(&self, copy: &ShardCopy) -> Option<Heir> {
         let start = match copy.place {
             Place::Memory | Place::LoadedFiles => None,
-            Place::Files if self.has_moved(copy.node) => Some(Work::Find),
+            Place::Files if self.imported.is_displaced(copy.node) => Some(Work::Find),
             Place::Files => Some(Work::Start),
             Place::Snapshot => Some(Work::StartFrom { appendonly: false }),
             Place::AppendOnlyFile => Some(Work::StartFrom { appendonly: true }),
         };
         let position = copy.seen().and_then(|seen| seen.position.clone());
         // A former master starts as one, and draws a new replication id.
-        let keeps_id = copy.runs() || !self.imported.nodes[copy.node].has(NodeFlags::MASTER);
+        let keeps_id = copy.runs() || !(copy.is_master || copy.is_former_master);
         Some(Heir {
             node: self.in_layout(copy.node)?,
             start,
@@ -174,7 +184,7 @@ impl Search<'_> {
         let names = |nodes: &[usize], has_moved| {
             let nodes = nodes
                 .iter()
-                .filter(|node| self.has_moved(**node) == has_moved);
+                .filter(|node| self.imported.is_displaced(**node) == has_moved);
             self.imported.names(nodes.copied())
         };
         let wiped = match &names(&self.unable, true)[..] {

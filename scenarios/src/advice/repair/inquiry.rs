@@ -31,8 +31,7 @@ pub struct Inquiry {
 
 #[derive(Default)]
 struct Open {
-    /// Those that must not start yet.
-    masters: Vec<usize>,
+    not_to_start: Vec<usize>,
     loading_masters: Vec<usize>,
     silent: Vec<usize>,
     files: Vec<usize>,
@@ -47,9 +46,9 @@ impl Open {
             let undecidable = |why: String| NextStep::new(format!("{why}. {BY_HAND}"));
             match shard.choice() {
                 Choice::Keep(_) => continue,
-                Choice::Look(copies) => copies.iter().for_each(|copy| open.add(copy)),
+                Choice::Look(copies) => copies.iter().filter(|copy| !imported.is_displaced(copy.node)).for_each(|copy| open.add(copy)),
                 Choice::Diverged([one, other]) => open.undecidable.push(undecidable(format!(
-                    "The copies on {} and {} have diverged: each may have writes that the other lacks, so redrill chooses none",
+                    "The copies on {} and {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
                     name(one),
                     name(other)
                 ))),
@@ -61,10 +60,16 @@ impl Open {
             let Some(master) = shard.of_listed_master() else {
                 continue;
             };
-            if master.is_loading {
+            if imported.is_displaced(master.node) {
+                let replicas = shard
+                    .copies
+                    .iter()
+                    .filter(|copy| !copy.is_master && !copy.runs());
+                open.not_to_start.extend(replicas.map(|copy| copy.node));
+            } else if master.is_loading {
                 open.loading_masters.push(master.node);
             } else if !master.runs() && master.can_serve() {
-                open.masters.push(master.node);
+                open.not_to_start.push(master.node);
             }
         }
         open
@@ -82,7 +87,7 @@ impl Open {
         let names = |nodes: &[usize]| {
             (!nodes.is_empty()).then(|| some_of(&imported.names(nodes.iter().copied())))
         };
-        let down = names(&self.masters).map(|names| {
+        let down = names(&self.not_to_start).map(|names| {
             format!("Do not start {names} yet: a replica copies its master, whatever that has.")
         });
         let loading = names(&self.loading_masters).map(|names| {

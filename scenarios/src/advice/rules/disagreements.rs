@@ -15,6 +15,8 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
         return None;
     }
     let mut change = Change::default();
+    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If the script stops, start it again.".to_owned());
+    let spare = spare_replicas(imported);
     let mut names = IndexSet::new();
     let found = &imported.disagreements;
     for found in found
@@ -28,6 +30,7 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
         let subjects = found
             .subjects
             .iter()
+            .filter(|subject| !spare.contains(subject))
             .map(|subject| &imported.nodes[*subject])
             .filter(is_needed);
         // A node that was reset is a master without slots, and a later block may make it a replica.
@@ -43,8 +46,13 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
                 .iter()
                 .filter(|observer| observer.name != forgotten.name)
             {
-                let knows = Act::Wait(Fact::Knows(forgotten.name.clone()));
-                change.on(&observer.name, [meet(&forgotten.name), knows]);
+                // They are one step, so that a second start sends the command again.
+                let meeting = meet(&forgotten.name).steps(&observer.name).into_iter();
+                let knows = Fact::Knows(forgotten.name.clone());
+                change.on(
+                    &observer.name,
+                    meeting.map(|step| Act::Repair(step.until([knows.clone()]))),
+                );
                 names.insert(&forgotten.name);
             }
         }
@@ -54,6 +62,26 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
         list(&Vec::from_iter(names))
     );
     (!change.tasks.is_empty()).then_some(change)
+}
+
+/// Their shards are repaired with another copy.
+fn spare_replicas(imported: &Imported<'_>) -> Vec<usize> {
+    let mut spare = Vec::new();
+    for shard in imported.lost_shards() {
+        if let Some(kept) = shard
+            .kept()
+            .and_then(|kept| kept.copy)
+            .filter(|copy| copy.seen().is_some())
+        {
+            spare.extend(
+                imported
+                    .state
+                    .replicas_of(shard.master)
+                    .filter(|replica| *replica != kept.node),
+            );
+        }
+    }
+    spare
 }
 
 /// A master that imports a slot does not learn that the slot has a new owner.

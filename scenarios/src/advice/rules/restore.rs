@@ -9,6 +9,7 @@ use super::returns::start_and_meet;
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, Work};
+use crate::drill::Condition;
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
@@ -116,11 +117,18 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
             .stakes
             .overwrite(layout.name(*node), layout.runs(*node));
     }
-    // A replica that runs takes over at once.
-    let too_slow = started(restores)
-        .filter(|(restore, heir, _)| restore.is_master_loading && heir.node != restore.master);
-    let to_kill = too_slow.map(|(restore, ..)| layout.name(restore.master).to_owned());
-    change.stakes.to_kill.extend(to_kill);
+    // A replica that runs takes over at once. One that starts connects to the address of its master first.
+    for (restore, heir, _) in
+        started(restores).filter(|(restore, heir, _)| heir.node != restore.master)
+    {
+        let master = layout.name(restore.master).to_owned();
+        if restore.is_master_loading {
+            change.stakes.to_kill.insert(master);
+        } else if layout.troubles[restore.master].condition == Some(Condition::Replaced) {
+            change.stakes.displaced.insert(master);
+            change.stakes.overwrite(layout.name(heir.node), false);
+        }
+    }
     let remark = "Afterwards, start the other nodes. They copy the data of their master.";
     change.remarks.push(remark.to_owned());
     change.with_confirmation()

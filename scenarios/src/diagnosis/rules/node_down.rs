@@ -8,9 +8,10 @@ use redrill_sim::judge::cluster_state::Obstacle;
 
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::warning;
+use crate::diagnosis::phrases::{some_of, warning};
 use crate::drill::Condition;
 use crate::import::facts::former_masters::FormerMaster;
+use crate::import::facts::imported::Imported;
 use crate::import::read::node_line;
 
 pub(crate) const RULE: DamageRule = DamageRule {
@@ -53,4 +54,16 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
     former
         .is_assumed
         .then(|| warning(codes::NODE_DOWN, title).details([assumption]))
+}
+
+/// For the dead replicas of masters that have restarted since.
+pub(crate) fn newer_files(imported: &Imported<'_>) -> Option<String> {
+    let replicas = imported.names_if(|named| {
+        let master = named.node.replica_of.filter(|_| named.is_lost);
+        master.is_some_and(|master| imported.known.may_have_gone_back(master, named.node.id))
+    })?;
+    Some(format!(
+        "Copy the files of {} before a start overwrites them: the master has restarted since, and may have lost writes that they have.",
+        some_of(&replicas)
+    ))
 }

@@ -1,13 +1,14 @@
 //! Finds the masters that are down, and that a replica has replaced.
 //!
 //! A list shows such a node as a master without slots. But it is no further master: started with its files, it follows the
-//! node that has its slots. Only a shard id or a log says which node that is. Without one, the drill has the most likely shard and
+//! node that has its slots. Only a shard id, a log or a look says which node that is. Without one, the drill has the most likely shard and
 //! marks it as unknown, so that a plan checks it on the real cluster.
 
 use std::cmp::Reverse;
 
 use redrill_node::{NodeFlags, SavedNode};
 
+use super::copies::seen::latest_look;
 use super::logged::Logged;
 use super::real_cluster::RealCluster;
 use crate::import::read::node_line::is_member;
@@ -64,8 +65,10 @@ fn add_to_shard<'a>(
     shards: &mut [Shard<'a>],
 ) -> Option<FormerMaster<'a>> {
     let most_replicas = shards.iter().map(|shard| shard.replicas).max()?;
+    let old_slot = latest_look(known, node.id).and_then(|look| look.slot);
     let is_own = |shard: &Shard<'_>| {
         node.shard_id.is_some() && node.shard_id == shard.master.shard_id
+            || old_slot.is_some_and(|slot| shard.master.slots.contains(slot))
             || known.has_logged(node.id, Logged::ReplacedBy(shard.master.id))
     };
     // A node that was added and never got slots usually has epoch 0.

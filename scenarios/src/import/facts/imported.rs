@@ -127,6 +127,13 @@ impl<'a> Imported<'a> {
         unowned_slots::slots(self.nodes.iter().map(|named| &named.node))
     }
 
+    /// Whether it is a master at whose address another node answers. It has moved, or has lost its `nodes.conf`.
+    pub(crate) fn is_displaced(&self, node: usize) -> bool {
+        self.nodes
+            .get(node)
+            .is_some_and(|named| named.condition == Some(Condition::Replaced))
+    }
+
     pub(crate) fn has_lost_master(&self) -> bool {
         self.lost_masters().next().is_some()
     }

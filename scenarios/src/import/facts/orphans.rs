@@ -103,13 +103,20 @@ impl Families {
             }),
             None => BTreeMap::new(),
         };
+        let are_keys_found = !shares.is_empty();
         shares.retain(|master, _| bereft.contains(master));
+        // The keys of a replica that is down are not counted.
+        if known.unowned_keys.is_some() {
+            bereft.clear();
+        }
+        let down = self.nodes.iter().filter(|node| is_down(node));
+        bereft.extend(down.filter_map(|node| node.replica_of).filter(is_lost));
         bereft.retain(|id| {
             self.nodes
                 .iter()
                 .any(|node| node.id == *id && node.slots.is_empty())
         });
-        if let (None, Some(only), 1) = (&known.unowned_keys, bereft.first(), bereft.len()) {
+        if let (false, Some(only), 1) = (are_keys_found, bereft.first(), bereft.len()) {
             shares.insert(*only, missing);
         }
         for node in &mut self.nodes {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::NodeId;
+use redrill_node::{NodeId, SLOT_COUNT, Slot};
 
 pub(crate) const SCRIPT: &str = include_str!("look.sh");
 
@@ -23,6 +23,8 @@ pub(crate) struct Position {
 pub(crate) struct Look {
     pub(crate) node: NodeId,
     pub(crate) at_s: u64,
+    /// The first one that it owns by its `nodes.conf`. That shows the shard of a former master.
+    pub(crate) slot: Option<Slot>,
     pub(crate) snapshot: Option<Result<Snapshot, Unreadable>>,
     pub(crate) append_only: Option<Result<AppendOnlyFile, Unreadable>>,
 }
@@ -119,6 +121,10 @@ impl Look {
         Some(Self {
             node,
             at_s: fields.number("at")?,
+            slot: fields
+                .number("slot")
+                .filter(|slot| *slot < SLOT_COUNT as u64)
+                .map(|slot| slot as Slot),
             snapshot: fields.if_present("snapshot", || fields.snapshot("snapshot"))?,
             append_only: fields.if_present("aof", || fields.append_only())?,
         })

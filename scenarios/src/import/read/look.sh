@@ -13,7 +13,7 @@ set -u
 stop() { printf 'STOPPED. %s\n' "$1" | fold -s -w 80 >&2; exit 2; }
 [ $# -gt 0 ] || stop 'Give the data folder of the node: sh look.sh DATA_FOLDER'
 
-id='' snapshot='' base='' aof_time='' aof_bytes=0 manifests=0
+id='' slot='' snapshot='' base='' aof_time='' aof_bytes=0 manifests=0
 several() { stop "There are several $1. Name the files of one node instead."; }
 
 add() {
@@ -26,6 +26,8 @@ add() {
     *.conf)
       own=$(sed -n 's/^\([0-9a-f]\{40\}\) [^ ]* myself.*/\1/p' "$1")
       [ -z "$own" ] || [ -z "$id" ] || several 'files with a node id'
+      [ -z "$own" ] ||
+        slot=$(awk '$3 ~ /^myself/ && $9 ~ /^[0-9]/ { print $9 + 0 }' "$1")
       id=${own:-$id} ;;
     *.manifest) [ $((manifests += 1)) = 1 ] || several 'append-only files' ;;
     *.base.rdb) [ -z "$base" ] || several 'base files'; base=$1; changed "$1" ;;
@@ -89,7 +91,7 @@ right folder, give redrill --gone NODE."
   command -v redis-check-rdb >/dev/null ||
   stop 'This needs redis-check-rdb or valkey-check-rdb, which come with the server.'
 
-line="redrill-files $id at=$(date +%s)"
+line="redrill-files $id at=$(date +%s)${slot:+ slot=$slot}"
 [ -z "$snapshot" ] || line=$line$(summary snapshot "$snapshot")
 [ -z "$base" ] || line=$line$(summary base "$base")
 [ -z "$aof_time" ] || line="$line aof-time=$aof_time aof-bytes=$aof_bytes"

@@ -40,9 +40,27 @@ impl LastContact {
         })
     }
 
+    pub(super) fn was_silent_at(self, at_ms: u64) -> bool {
+        self.silent_ms > 0 && at_ms > self.silent_ms.saturating_add(ROUNDING_MS)
+    }
+
     pub(super) fn has_ended_link(self, link_end_ms: u64) -> bool {
         let earliest_ms = self.answered_ms.saturating_sub(ROUNDING_MS);
         (earliest_ms..=self.silent_ms.saturating_add(ROUNDING_MS)).contains(&link_end_ms)
+    }
+}
+
+impl RealCluster {
+    /// Whether a running master has started from a snapshot, or from nothing, since this replica last answered.
+    pub(crate) fn may_have_gone_back(&self, master: NodeId, dead_replica: NodeId) -> bool {
+        let answers = self
+            .answers
+            .get(&master)
+            .filter(|answers| !answers.appends());
+        let times = answers
+            .and_then(started_ms)
+            .zip(LastContact::with(dead_replica, self));
+        times.is_some_and(|(start_ms, contact)| start_ms + ROUNDING_MS > contact.answered_ms)
     }
 }
 

@@ -71,6 +71,7 @@ impl Imported<'_> {
         ShardCopy {
             node: self.nodes.len() + index,
             is_master: false,
+            is_former_master: false,
             place,
             content: Content::Seen(Seen {
                 keys: lone.keys(),

@@ -31,6 +31,8 @@ pub(crate) struct Shard {
 pub(crate) struct ShardCopy {
     pub(crate) node: usize,
     pub(crate) is_master: bool,
+    /// A failover has replaced it, and it has not run since.
+    pub(crate) is_former_master: bool,
     pub(crate) place: Place,
     pub(crate) content: Content,
     /// Its process runs, but has only a part of its files in memory yet.
@@ -132,7 +134,10 @@ impl Imported<'_> {
                 .collect();
         }
         let shard = |master: usize| {
-            let nodes = [master].into_iter().chain(self.state.replicas_of(master));
+            // Of equal copies, the first one is kept.
+            let mut replicas: Vec<usize> = self.state.replicas_of(master).collect();
+            replicas.sort_by_key(|replica| self.nodes[*replica].is_outside_its_shard());
+            let nodes = [master].into_iter().chain(replicas);
             let listed = nodes.map(|node| seen::copy(self, master, node)).collect();
             self.shard(master, self.with_lone(master, listed))
         };

@@ -53,8 +53,9 @@ fn by_evidence(own: &ShardCopy, other: &ShardCopy) -> Contains {
         Some(answer @ (Contains::Proved | Contains::NotShown)) => answer,
         _ if is_of_ended_master && has_far_fewer(seen, theirs) => Contains::Diverged,
         _ if is_of_ended_master => Contains::Proved,
-        Some(answer) => answer,
-        None => by_time(seen, theirs, own.is_master),
+        // A failover changes the replication id, and a snapshot does not have the earlier one.
+        Some(answer) if !(own.is_master && other.is_former_master) => answer,
+        Some(_) | None => by_time(seen, theirs, own.is_master),
     }
 }
 

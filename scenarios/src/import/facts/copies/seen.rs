@@ -1,9 +1,9 @@
 //! What `INFO`, a look at the files, the logs and the operator say about the copy of one node.
 
-use redrill_node::NodeId;
+use redrill_node::{NodeFlags, NodeId};
 use redrill_sim::judge::cluster_state::Process;
 
-use super::last_contact::{LastContact, link_end_ms};
+use super::last_contact::{LastContact, link_end_ms, started_ms};
 use super::{Content, Hindrance, Place, Seen, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::logged::Logged;
@@ -54,6 +54,7 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
     ShardCopy {
         node,
         is_master: evidence.is_master,
+        is_former_master: !evidence.is_master && named.has(NodeFlags::MASTER),
         place,
         content,
         is_loading,
@@ -114,7 +115,7 @@ impl Evidence<'_> {
         };
         let file = self.look().and_then(|look| look.append_only.as_ref());
         if let Some(Ok(file)) = file.filter(|_| has_file && !is_final) {
-            let of_file = Seen::of_append_only_file(file);
+            let of_file = self.of_appended(file, started_ms(answers).filter(|_| has_restarted));
             seen.has_all_until_s = of_file.has_all_until_s;
             seen.has_none_after_s = of_file.has_none_after_s;
             seen.began_empty_s = of_file.began_empty_s;
@@ -165,7 +166,7 @@ impl Evidence<'_> {
                 return (Place::Snapshot, self.of_snapshot(snapshot));
             }
             (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
-                let mut seen = Seen::of_append_only_file(file);
+                let mut seen = self.of_appended(file, None);
                 let mut saved = snapshot.iter().flatten();
                 seen.has_other_file =
                     saved.any(|later| later.saved_s > file.changed_s.saturating_add(MUCH_LATER_S));
@@ -182,6 +183,22 @@ impl Evidence<'_> {
             _ => nothing.is_unreadable = true,
         }
         (Place::Files, nothing)
+    }
+
+    /// A rewrite changes the file too, and so does a former master that starts and expires keys. So its time is that of
+    /// no write if the master had ended by then, or if the node has had no link since `unlinked_ms`.
+    fn of_appended(&self, file: &AppendOnlyFile, unlinked_ms: Option<u64>) -> Seen {
+        let mut seen = Seen::of_append_only_file(file);
+        let changed_ms = file.changed_s.saturating_mul(1000);
+        let ended = self
+            .contact
+            .filter(|contact| !self.is_master && contact.was_silent_at(changed_ms));
+        let unlinked_ms = unlinked_ms.filter(|since_ms| file.changed_s >= since_ms / 1000);
+        if let Some(last_ms) = ended.map(|contact| contact.answered_ms).or(unlinked_ms) {
+            seen.has_all_until_s = None;
+            seen.has_none_after_s = Some(last_ms / 1000);
+        }
+        seen
     }
 
     /// A replica can save old data at any later time.
@@ -209,7 +226,7 @@ impl Seen {
     }
 }
 
-pub(super) fn latest_look(known: &RealCluster, node: NodeId) -> Option<&Look> {
+pub(crate) fn latest_look(known: &RealCluster, node: NodeId) -> Option<&Look> {
     let own = known.looks.iter().filter(|look| look.node == node);
     own.max_by_key(|look| look.at_s)
 }

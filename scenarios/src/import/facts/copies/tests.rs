@@ -21,6 +21,8 @@ struct Evidence {
     infos: BTreeMap<u8, String>,
     looks: String,
     logged: Vec<Logged>,
+    /// Whether r2a is listed as a dead master without slots.
+    has_former_master: bool,
     keep: Vec<String>,
     gone: Vec<String>,
 }
@@ -96,7 +98,14 @@ impl Evidence {
             flags(R2B),
             id(M2)
         );
-        let text = list(&[(M2, ",fail"), (R2A, flags(R2A))]) + &second;
+        let mut text = list(&[(M2, ",fail"), (R2A, flags(R2A))]) + &second;
+        if self.has_former_master {
+            text = text.replacen(
+                &format!("slave,fail {} 0 0 2", id(M2)),
+                "master,fail - 0 0 1",
+                1,
+            );
+        }
         text.replace(
             "master,fail - 0 0 2 connected",
             "master,fail - 1000500 999500 2 disconnected",
@@ -365,4 +374,45 @@ fn a_snapshot_that_is_much_later_than_the_append_only_file_beside_it_must_be_sav
         let choice = Imported::new(&known, &[]).unwrap().lost_shards()[0].choice();
         assert!(matches!(choice, Choice::Keep(kept) if kept.at_risk.len() == at_risk));
     }
+}
+
+#[test]
+fn a_file_that_has_changed_after_the_end_of_the_master_is_not_the_newer_one() {
+    let of_master = |time_s| {
+        pair()
+            .look(M2, &appended(time_s))
+            .look(R2A, &appended(1050))
+    };
+    of_master(1000).gives("keep [m2], save [r2a]");
+    of_master(900).gives("unordered");
+}
+
+#[test]
+fn a_file_that_has_changed_without_a_link_is_not_the_newer_one() {
+    let started_at_950 = replica(200, 'c', 500, -1) + "aof_enabled:1\nuptime_in_seconds:150\n";
+    let of_replica = |time_s| {
+        pair()
+            .info(R2A, started_at_950.clone())
+            .look(M2, &appended(900))
+            .look(R2A, &appended(time_s))
+    };
+    of_replica(940).gives("keep [r2a], save [m2]");
+    of_replica(950).gives("unordered");
+}
+
+#[test]
+fn a_former_master_belongs_to_the_shard_of_its_old_slots_and_its_successor_continues_it() {
+    let with = |slot: u16, keys| {
+        let evidence = Evidence {
+            has_former_master: true,
+            ..Evidence::default()
+        };
+        evidence
+            .gone(&id(R2B))
+            .look(M2, &snapshot(keys, 'b', 900))
+            .look(R2A, &format!("slot={slot} {}", snapshot(200, 'a', 500)))
+    };
+    with(6000, 300).gives("keep [m2], save [r2a]");
+    with(6000, 3).gives("diverged");
+    with(0, 300).gives("keep [m2], save []");
 }

@@ -22,7 +22,7 @@ impl Told {
         self.kept.contains(&node)
     }
 
-    pub(super) fn is_gone(&self, node: NodeId) -> bool {
+    pub(crate) fn is_gone(&self, node: NodeId) -> bool {
         self.gone.contains(&node)
     }
 }
