@@ -42,7 +42,6 @@ fn recent(shard: &Shard, copy: &ShardCopy) -> String {
         Content::OfOtherShard => "data of another shard",
         Content::Gone => "gone, as you say",
         Content::Unusable(Hindrance::Damaged) => "damaged, cannot be loaded",
-        Content::Unusable(Hindrance::Forgotten) => "not seen, in no list",
     };
     words.to_owned()
 }

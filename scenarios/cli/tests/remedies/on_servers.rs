@@ -294,3 +294,45 @@ fn a_dead_replica_starts_only_after_the_wiped_node_at_the_address_of_its_master_
     cluster.passes(&["--done", "1"]);
     assert_eq!(cluster.readable_keys(), KEYS);
 }
+
+#[test]
+fn a_late_script_starts_no_replica_if_a_node_runs_at_the_address_of_its_master_again() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(7);
+    let master = cluster.send(0, "CLUSTER MYID");
+    cluster.kill(3);
+    cluster.kill(0);
+    cluster.until(1, "CLUSTER INFO", "cluster_state:fail");
+    cluster.incident(&[1], &["--gone", &master]);
+    cluster.passes(&["--check"]);
+    let stops_with = |cluster: &Cluster, word: &str| {
+        wait(word, || {
+            String::from_utf8_lossy(&cluster.script(&["--check"]).stderr).contains(word)
+        });
+        assert!(!String::from_utf8_lossy(&cluster.script(&[]).stdout).contains("YOUR TURN"));
+    };
+    cluster.launch(0);
+    stops_with(&cluster, "returned");
+    cluster.restart_without(&[0], &["nodes.conf"]);
+    stops_with(&cluster, "another");
+}
+
+#[test]
+fn a_lone_node_is_not_emptied_if_its_master_has_as_many_keys_only_in_other_slots() {
+    needs!(RedisServer);
+    let mut cluster = Cluster::start(8);
+    let forget = format!("CLUSTER FORGET {}", cluster.send(2, "CLUSTER MYID"));
+    cluster.send(2, "SAVE");
+    cluster.restart_without(&[2], &["nodes.conf"]);
+    for node in [0, 1, 3] {
+        cluster.send(node, &forget);
+    }
+    cluster.send(0, "CLUSTER ADDSLOTSRANGE 10923 16383");
+    for node in [0, 1, 3] {
+        cluster.until(node, "CLUSTER INFO", "cluster_state:ok");
+    }
+    assert!(cluster.incident(&[0, 2], &[]).contains("FLUSHALL"));
+    cluster.script(&[]);
+    assert_eq!(cluster.script(&["--done", "1"]).status.code(), Some(1));
+    assert_ne!(cluster.send(2, "DBSIZE"), "0");
+}

@@ -375,8 +375,20 @@ fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a
 }
 
 #[test]
-fn the_slots_of_a_forgotten_master_wait_for_its_dead_replica() {
+fn the_files_of_a_forgotten_master_are_compared_with_those_of_its_dead_replica() {
     let mut list: String = masters("master").split_inclusive('\n').take(2).collect();
     list += &line(4, "slave,fail", None, "");
-    assert_has(&advice(&list), "If r3 can be started: Start r3. Promote r3");
+    let advice = |changed_s: &[u64]| {
+        let mut nodes = Nodes::of_masters(&list);
+        for ((node, slot), time) in [(3, "slot=10923"), (4, "")].into_iter().zip(changed_s) {
+            nodes.looks += &format!(
+                "redrill-files {} at=1000 {slot} aof-time={time} aof-bytes=9 end\n",
+                id(node)
+            );
+        }
+        nodes.advice(&list)
+    };
+    assert_has(&advice(&[]), "Look at the files of m3 and r3");
+    assert_has(&advice(&[700, 800]), "Start r3. Promote r3");
+    assert_no_commands(&advice(&[800, 700]), "Then start it");
 }

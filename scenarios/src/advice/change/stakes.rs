@@ -13,7 +13,7 @@ const MOST_CAUTIONS: usize = 2;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Stakes {
-    /// Their slots get another master without an election.
+    /// Their slots get another master without an election, or the copy to keep would be overwritten.
     pub(crate) must_not_run: IndexSet<String>,
     /// Their slots get a master without their keys.
     pub(crate) given_up: IndexSet<String>,
@@ -80,7 +80,7 @@ impl Stakes {
         let kill = names(&self.to_kill)
             .map(|nodes| format!("Kill {nodes} (kill -9), before the data are loaded there."));
         let stop = names(&self.displaced).map(|masters| {
-            format!("Stop the node at the old address of {masters} until this script ends: a replica copies whatever answers there.")
+            format!("Stop the node at the old address of {masters} until this script ends: a replica copies whatever answers there. Copy the data files of its replicas to a safe place.")
         });
         let memory = names(&self.memory)
             .map(|nodes| format!("Send SAVE to {nodes}, and copy the data files to a safe place."));
@@ -89,7 +89,14 @@ impl Stakes {
         });
         let sentences: Vec<String> = [kill, stop, memory, files].into_iter().flatten().collect();
         Some(Task {
-            nodes: vec![self.to_kill.iter().chain(self.at_risk()).next()?.clone()],
+            nodes: vec![
+                self.to_kill
+                    .iter()
+                    .chain(&self.displaced)
+                    .chain(self.at_risk())
+                    .next()?
+                    .clone(),
+            ],
             acts: vec![Act::ByHand(Work::Save {
                 sentence: sentences.join(" "),
             })],

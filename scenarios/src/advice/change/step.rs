@@ -91,6 +91,8 @@ pub(crate) enum Fact {
     Forgot(Word),
     /// It does not reach the old id of this node, or has forgotten it.
     LostContact(String),
+    /// The same, and no other node has answered at its address.
+    SeesDown(String),
     Setting {
         name: &'static str,
         value: String,
@@ -226,6 +228,7 @@ impl Fact {
             Self::Runs
             | Self::Forgot(_)
             | Self::LostContact(_)
+            | Self::SeesDown(_)
             | Self::HasKeys(_)
             | Self::HasKeysFor { .. }
             | Self::MayHaveKeys(_)
@@ -250,9 +253,9 @@ impl Fact {
         match self {
             Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
             Self::Forgot(id) => Some(id.clone()),
-            Self::SeesOwner { owner: name, .. } | Self::LostContact(name) => {
-                Some(Word::old_id(name))
-            }
+            Self::SeesOwner { owner: name, .. }
+            | Self::LostContact(name)
+            | Self::SeesDown(name) => Some(Word::old_id(name)),
             Self::Setting { .. } => Some(Word::Config),
             Self::Answers
             | Self::Runs

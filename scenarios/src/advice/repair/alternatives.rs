@@ -100,10 +100,15 @@ impl Search<'_> {
         self.layout.find(self.imported.any_name(node))
     }
 
-    /// `None` for a master that runs: its trouble is the network. Lone nodes stay as they are.
+    /// `None` for a master that runs, whose trouble is the network, and for one that no list has. Lone nodes stay as they are.
     fn restore(&self, shard: &Shard, kept: &Kept) -> Option<Restore> {
         let heir = match &kept.copy {
-            Some(copy) if copy.is_master && copy.runs() => return None,
+            Some(copy)
+                if copy.is_master
+                    && (copy.runs() || self.imported.nodes[shard.master].is_added) =>
+            {
+                return None;
+            }
             Some(copy) => Some(self.heir(copy)?),
             None => None,
         };

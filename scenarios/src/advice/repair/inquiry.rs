@@ -25,7 +25,7 @@ pub struct Inquiry {
     /// Whether the running nodes are to be asked first.
     pub asks_nodes: bool,
     steps: Vec<NextStep>,
-    /// For a replica that may be in no list.
+    /// For a node that may be in no list.
     pub of_unlisted: Option<NextStep>,
 }
 
@@ -35,7 +35,7 @@ struct Open {
     loading_masters: Vec<usize>,
     silent: Vec<usize>,
     files: Vec<usize>,
-    undecidable: Vec<NextStep>,
+    by_hand: Vec<NextStep>,
 }
 
 impl Open {
@@ -45,14 +45,17 @@ impl Open {
             let name = |node: usize| imported.any_name(node);
             let undecidable = |why: String| NextStep::new(format!("{why}. {BY_HAND}"));
             match shard.choice() {
-                Choice::Keep(_) => continue,
+Choice::Keep(kept) => {
+open.by_hand.extend(kept.copy.and_then(|copy| start_of_forgotten(imported, &copy)));
+continue;
+}
                 Choice::Look(copies) => copies.iter().filter(|copy| !imported.is_displaced(copy.node)).for_each(|copy| open.add(copy)),
-                Choice::Diverged([one, other]) => open.undecidable.push(undecidable(format!(
+                Choice::Diverged([one, other]) => open.by_hand.push(undecidable(format!(
                     "The copies on {} and {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
                     name(one),
                     name(other)
                 ))),
-                Choice::Unordered => open.undecidable.push(undecidable(format!(
+                Choice::Unordered => open.by_hand.push(undecidable(format!(
                     "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
                     name(shard.master)
                 ))),
@@ -122,7 +125,26 @@ impl Open {
     }
 }
 
+/// No list has the address of this master, so no script can wait for it.
+fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<NextStep> {
+    let name = &imported
+        .nodes
+        .get(kept.node)
+        .filter(|named| named.is_added)?
+        .name;
+    Some(NextStep {
+        when: kept
+            .seen()
+            .is_none()
+            .then(|| format!("{name} can be started")),
+        ..NextStep::new(format!(
+            "Save the data of the replicas of {name}. Then start it, and give `redrill incident` its address too"
+        ))
+    })
+}
+
 /// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
+/// A master that has lost only its `nodes.conf` is in no list either.
 fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
     let state = &imported.state;
     let replicas = |master: usize| state.replicas_of(master).count();
@@ -133,10 +155,14 @@ fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
             .count();
         richer > 0 && richer >= state.owners().count() / 2
     };
-    let masters = imported.names(state.lost_owners().filter(has_few));
+    let masters = imported.names(
+        state
+            .lost_owners()
+            .filter(|master| has_few(master) || imported.is_displaced(*master)),
+    );
     (!masters.is_empty() && imported.known.given.is_empty()).then(|| NextStep {
         when: Some(format!(
-            "a replica of {} runs that is not in the table",
+            "a node with keys of {} runs that is not in the table",
             some_of(&masters)
         )),
         ..NextStep::new("First give `redrill incident` its address too. It may have the best copy")
@@ -148,7 +174,7 @@ impl Inquiry {
         let open = Open::of(imported);
         let asks_nodes = open.asks_nodes(imported);
         let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
-        steps.extend(open.undecidable.clone());
+        steps.extend(open.by_hand.clone());
         if let Some(first) = steps.first_mut() {
             first.cautions.extend(open.cautions(imported));
         }

@@ -66,7 +66,7 @@ pub(crate) fn attach(Newcomer { name, node }: Newcomer<'_>, master: &str) -> Cha
     let mut change = Change::new(format!("Join {name} as a replica of {master}"));
     let if_alone = |command| Step::new(name, Action::Send(words(command))).only_if([Fact::IsAlone]);
     if node.has_keys() {
-        let flush = if_alone("FLUSHALL ASYNC").only_if([Fact::KeysAreOn(master.to_owned())]);
+        let flush = if_alone("FLUSHALL ASYNC").only_if([are_keys_on(master, node)]);
         change.on(name, [Act::Repair(flush)]);
     }
     // A node with keys refuses the reset, so they need no count after it.
@@ -80,6 +80,16 @@ pub(crate) fn attach(Newcomer { name, node }: Newcomer<'_>, master: &str) -> Cha
     let is_barred = node.answers.settings.stated(NO_FAILOVER) == Some("no");
     change.on(name, follow(master, is_barred));
     change
+}
+
+/// The master may have as many keys, but in other slots. We count one range, because the claims can be thousands.
+fn are_keys_on(master: &str, node: &LoneNode) -> Fact {
+    let claims = &node.line.slots;
+    let ends = claims.iter().next().zip(claims.iter().last());
+    Fact::HasNoMoreKeys {
+        slots: vec![ends.map_or(ALL_SLOTS, |(first, last)| SlotRange { first, last })],
+        than: master.to_owned(),
+    }
 }
 
 /// [`Act::Join`], with further conditions.

@@ -317,12 +317,12 @@ impl Situation<'_> {
                 "The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".to_owned(),
             );
         }
-        // If the real node has kept its id, it may have its keys too.
+        // The real node may have kept its id, or its keys.
         let alone = self.state.running().filter(|(_, node)| node.knows == 1);
         let alone = alone.map(|(node, _)| self.name(node));
         change.on_each(
             alone.filter(|name| old.iter().any(|(lost, _)| lost == name)),
-            [Act::Wait(Fact::IsAlone)],
+            [Fact::IsAlone, Fact::HasNoKeys(slots.ranges())].map(Act::Wait),
         );
         let gone = lost.iter().filter_map(|(_, slots)| owner_is_gone(slots));
         change.on(name, gone.map(Act::Wait));

@@ -64,8 +64,12 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     change.on_each(rivals(layout, restores), [bar("yes")]);
     let witness = layout.running().first().map(|node| layout.name(*node));
     for (restore, heir, work) in down {
-        if let Some((witness, fact)) = witness.zip(still_owns(layout, restore.master)) {
-            change.on(witness, [Act::Wait(fact)]);
+        let is_down = still_down(layout, restore.master).filter(|_| heir.node != restore.master);
+        for fact in still_owns(layout, restore.master)
+            .into_iter()
+            .chain(is_down)
+        {
+            change.on_each(witness, [Act::Wait(fact)]);
         }
         // The drill has no node that loads. It has one that is down, or one that has loaded.
         let start = (!layout.runs(heir.node)).then(|| Act::ByHand(work.clone()));
@@ -118,15 +122,15 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
             .overwrite(layout.name(*node), layout.runs(*node));
     }
     // A replica that runs takes over at once. One that starts connects to the address of its master first.
-    for (restore, heir, _) in
-        started(restores).filter(|(restore, heir, _)| heir.node != restore.master)
+    for (restore, ..) in started(restores).filter(|(restore, heir, _)| heir.node != restore.master)
     {
         let master = layout.name(restore.master).to_owned();
         if restore.is_master_loading {
             change.stakes.to_kill.insert(master);
-        } else if layout.troubles[restore.master].condition == Some(Condition::Replaced) {
+        } else if is_displaced(layout, restore.master) {
             change.stakes.displaced.insert(master);
-            change.stakes.overwrite(layout.name(heir.node), false);
+        } else {
+            change.stakes.must_not_run.insert(master);
         }
     }
     let remark = "Afterwards, start the other nodes. They copy the data of their master.";
@@ -143,6 +147,21 @@ fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
         slot,
         owner: spec.name.clone(),
     })
+}
+
+/// A replica that starts copies whatever answers at the address of its master.
+fn still_down(layout: &Layout, master: usize) -> Option<Fact> {
+    let spec = &layout.nodes()[master];
+    let fact = if is_displaced(layout, master) {
+        Fact::LostContact
+    } else {
+        Fact::SeesDown
+    };
+    spec.id.map(|_| fact(spec.name.clone()))
+}
+
+fn is_displaced(layout: &Layout, master: usize) -> bool {
+    layout.troubles[master].condition == Some(Condition::Replaced)
 }
 
 /// The repair of one shard can bring the quorum back before the others have their heirs.

@@ -127,6 +127,7 @@ impl<'a> Lines<'a> {
             Fact::Follows(master) => format!("follows {}", handle(master)),
             Fact::Forgot(id) => format!("forgot {}", old_id(id)?),
             Fact::LostContact(name) => format!("lost_contact {}", old_id(&Word::old_id(name))?),
+            Fact::SeesDown(name) => format!("sees_down {}", old_id(&Word::old_id(name))?),
             Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),

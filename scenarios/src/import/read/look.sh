@@ -74,7 +74,7 @@ for path; do
       [ -f "$manifest" ] || continue
       add "$manifest"
       while read -r word file _ _ _ kind; do
-        [ "$word" = file ] && [ "$kind" != h ] || continue
+        { [ "$word" = file ] && [ "$kind" != h ]; } || continue
         [ -f "$entry/$file" ] || stop "$manifest names $file, which is missing."
         add "$entry/$file"
       done <"$manifest"

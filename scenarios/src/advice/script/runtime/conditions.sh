@@ -84,6 +84,15 @@ lost_contact() {
   only "^$1"
   ! found "^$1" || is_failing || refute "the node $1 has returned"
 }
+# A master that has returned may still have its FAIL mark, but no open ping.
+sees_down() {
+  table || return
+  only "^$1"
+  found "^$1" || return 0
+  ! found noaddr || refute "another node has the address of $1" || return
+  found ' disconnected| [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' ||
+    refute "the node $1 has returned"
+}
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
 # Sets $reply to the lines of the nodes that own a slot.
 owners_of() {

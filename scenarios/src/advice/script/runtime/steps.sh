@@ -68,6 +68,14 @@ within() {
 }
 
 is_safe() { all_answer && holds "$target" "$before"; }
+# The result can also come by itself while we check, as with an election.
+is_needed() {
+  [ $# = 0 ] || ! has_result || return 1
+  within "$limit" is_safe && return
+  obstacle="Step $label was not safe$waited. $problem"
+  [ $# = 0 ] || ! has_result || return 1
+  stop "$obstacle"
+}
 announce() {
   case ${1-} in
     'by_hand' | 'confirm') what='' ;;
@@ -88,9 +96,7 @@ step() {
   while [ "${1-}" = --until ]; do after=${after:+$after, }$2; shift 2; done
   look
   announce "$@" || stop 'The output was closed.'
-  if [ $# = 0 ] || ! has_result; then
-    within "$limit" is_safe ||
-      stop "Step $label was not safe$waited. $problem"
+  if is_needed "$@"; then
     note_start
     node=$target reply='' seconds=$limit
     "$@" || failed

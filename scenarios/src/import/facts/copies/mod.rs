@@ -65,8 +65,6 @@ pub(crate) enum Content {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Hindrance {
     Damaged,
-    /// No list has the node any more.
-    Forgotten,
     /// It is the condition of an alternative repair.
     Assumed,
 }

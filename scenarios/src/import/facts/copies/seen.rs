@@ -5,7 +5,7 @@ use redrill_sim::judge::cluster_state::Process;
 
 use super::last_contact::{LastContact, link_end_ms, started_ms};
 use super::{Content, Hindrance, Place, Seen, ShardCopy};
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_known_to_run, is_loading};
 use crate::import::facts::real_cluster::RealCluster;
@@ -33,7 +33,7 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
     let (known, named) = (imported.known, &imported.nodes[node]);
     let evidence = Evidence {
         imported,
-        id: named.node.id,
+        id: id_in_files(named, known),
         is_master: node == master,
         contact: LastContact::with(imported.nodes[master].node.id, known),
     };
@@ -44,10 +44,8 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
         evidence.in_files()
     } else if runs || is_known_to_run(named, known) {
         (Place::Memory, evidence.in_memory())
-    } else if known.told.is_gone(evidence.id) {
+    } else if known.told.is_gone(named.node.id) {
         (Place::Files, Content::Gone)
-    } else if named.is_added {
-        (Place::Files, Content::Unusable(Hindrance::Forgotten))
     } else {
         evidence.in_files()
     };
@@ -59,6 +57,22 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
         content,
         is_loading,
     }
+}
+
+/// No list has the id of a forgotten master, but its `nodes.conf` still has its slots.
+fn id_in_files(named: &NamedNode, known: &RealCluster) -> NodeId {
+    let is_own = |look: &&Look| {
+        named.is_added
+            && look
+                .slot
+                .is_some_and(|slot| named.node.slots.contains(slot))
+            && known.nodes.iter().all(|node| node.id != look.node)
+    };
+    known
+        .looks
+        .iter()
+        .rfind(is_own)
+        .map_or(named.node.id, |look| look.node)
 }
 
 impl Evidence<'_> {

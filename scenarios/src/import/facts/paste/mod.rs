@@ -102,11 +102,13 @@ impl File {
                 .chain(lone())
                 .all(|node| node.id != look.node)
         };
+        // A forgotten master has such slots.
+        let is_unowned = |slot| cluster.nodes.iter().all(|node| !node.slots.contains(slot));
         let left_out = if looks.contains(&None) {
             Some(LeftOut::DamagedLook(self.name.clone()))
         } else {
             let mut whole = looks.iter().flatten();
-            let foreign = whole.find(|look| is_foreign(look));
+            let foreign = whole.find(|look| is_foreign(look) && !look.slot.is_some_and(is_unowned));
             foreign.map(|look| LeftOut::ForeignLook(self.name.clone(), look.node))
         };
         cluster.looks.extend(looks.into_iter().flatten());

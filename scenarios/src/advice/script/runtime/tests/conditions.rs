@@ -177,6 +177,7 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         case(Fact::LoadedWith { appendonly: true }, "replica", "master"),
         case(Fact::LoadedWith { appendonly: false }, "master", "replica"),
         case(Fact::LostContact("master".to_owned()), "alone", "replica"),
+        case(Fact::SeesDown("master".to_owned()), "alone", "replica"),
         case(Fact::OwnerRuns(SLOT), "replica", "alone"),
         case(Fact::Owns(slots()), "master", "replica"),
         case(copied, "alone", "replica"),
