@@ -133,7 +133,8 @@ fn snapshots_are_ordered_by_their_offsets_unless_one_is_damaged() {
             &[],
             &format!("{session}; mv m/dump.rdb r; mv old.rdb m/dump.rdb"),
         );
-        shard.shell("mkdir m/backup; echo x >m/backup/appendonly.aof");
+        std::fs::create_dir(shard.path("m/backup")).unwrap();
+        std::fs::write(shard.path("m/backup/appendonly.aof"), "x").unwrap();
         let table = shard.table_after_look();
         assert!(
             table[0].starts_with("1 offset") && table[1].starts_with("2 offset"),
@@ -173,12 +174,13 @@ fn append_only_files_are_ordered_by_their_last_write() {
 fn a_folder_that_is_not_that_of_one_node_gets_a_sentence_and_no_line() {
     let shard = Shard::new("redis-server");
     assert_passes_shellcheck(&std::fs::read_to_string(shard.path(LOOK)).unwrap());
-    shard.shell("mkdir other; touch m/dump.rdb m/backup.rdb");
+    shard.shell("mkdir -p other parts/aof; touch parts/aof/a.1.incr.aof m/dump.rdb m/backup.rdb");
     for (arguments, sentence) in [
         ("", "Give the data folder"),
         ("missing", "does not exist"),
         ("other", "and no data file"),
         ("m/dump.rdb", "but data files are"),
+        ("parts", "has no manifest"),
         ("m", "several snapshots"),
         ("r m/nodes.conf", "several files with a node id"),
     ] {

@@ -152,6 +152,7 @@ impl<'a, 'c> Operator<'a, 'c> {
     fn run(&mut self, answer: &Answer, chosen: &[&Repair]) {
         let mut copies = self.copies();
         let needed = self.at_stake(&copies);
+        let mut is_overtaken = false;
         let mut safe = Keys::new();
         for repair in chosen {
             self.did.scripts += 1;
@@ -167,12 +168,13 @@ impl<'a, 'c> Operator<'a, 'c> {
             }
             self.did.has_stopped = pasted.has_stopped;
             if pasted.has_stopped {
-                self.did.is_overtaken |= self
+                is_overtaken = self
                     .cluster
                     .has_lost_or_gained_node_since(self.broken.past.looked_ms);
                 break;
             }
         }
+        self.did.is_overtaken |= is_overtaken;
         // Once the cluster is up, the start of a node overwrites its files.
         if self.cluster.comes_up(self.case.patience_ms) {
             safe.extend(keys::copies(self.cluster).anywhere);
@@ -180,7 +182,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             safe.extend(self.copies().into_values().flatten());
         }
         let lost: Vec<&String> = needed.difference(&safe).collect();
-        if !lost.is_empty() && !self.did.is_overtaken {
+        if !lost.is_empty() && !is_overtaken {
             let _ = writeln!(self.story, "lost without a confirmation: {lost:?}");
             self.did.breach = Some("a script overwrites a copy without a confirmation");
         }

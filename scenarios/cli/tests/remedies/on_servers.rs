@@ -333,6 +333,10 @@ fn a_lone_node_is_not_emptied_if_its_master_has_as_many_keys_only_in_other_slots
     }
     assert!(cluster.incident(&[0, 2], &[]).contains("FLUSHALL"));
     cluster.script(&[]);
-    assert_eq!(cluster.script(&["--done", "1"]).status.code(), Some(1));
+    let stopped = cluster.script(&["--done", "1"]);
+    assert!(
+        String::from_utf8_lossy(&stopped.stderr).contains("has_no_more_keys_than"),
+        "{stopped:?}"
+    );
     assert_ne!(cluster.send(2, "DBSIZE"), "0");
 }

@@ -80,7 +80,8 @@ impl Stakes {
         let kill = names(&self.to_kill)
             .map(|nodes| format!("Kill {nodes} (kill -9), before the data are loaded there."));
         let stop = names(&self.displaced).map(|masters| {
-            format!("Stop the node at the old address of {masters} until this script ends: a replica copies whatever answers there. Copy the data files of its replicas to a safe place.")
+            format!("Stop the node at the old address of {masters} until this script ends, with SHUTDOWN SAVE if it has keys: a \
+                 replica copies whatever answers there. Copy the data files of the replicas to a safe place.")
         });
         let memory = names(&self.memory)
             .map(|nodes| format!("Send SAVE to {nodes}, and copy the data files to a safe place."));

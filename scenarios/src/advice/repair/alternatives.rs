@@ -123,9 +123,10 @@ impl Search<'_> {
         let may_stand = |copy: &&ShardCopy| {
             !matches!(self.imported.state.members[copy.node].unfit(), Ok(Some(_)))
         };
+        // An empty one may follow a wiped master, whose pings raise its offset.
         let contained = siblings
             .clone()
-            .filter(|copy| !kept.at_risk.contains(&copy.node));
+            .filter(|copy| !kept.at_risk.contains(&copy.node) && !copy.is_empty());
         let contained = contained
             .filter_map(|copy| self.in_layout(copy.node).zip(copy.seen()?.position.clone()));
         Some(Restore {

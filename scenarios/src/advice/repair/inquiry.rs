@@ -8,7 +8,7 @@ use redrill_sim::words::list;
 
 use crate::diagnosis::phrases::some_of;
 use crate::import::facts::copies::choice::Choice;
-use crate::import::facts::copies::{Content, ShardCopy};
+use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::read::look;
 
@@ -42,24 +42,7 @@ impl Open {
     fn of(imported: &Imported<'_>) -> Self {
         let mut open = Self::default();
         for shard in imported.lost_shards() {
-            let name = |node: usize| imported.any_name(node);
-            let undecidable = |why: String| NextStep::new(format!("{why}. {BY_HAND}"));
-            match shard.choice() {
-Choice::Keep(kept) => {
-open.by_hand.extend(kept.copy.and_then(|copy| start_of_forgotten(imported, &copy)));
-continue;
-}
-                Choice::Look(copies) => copies.iter().filter(|copy| !imported.is_displaced(copy.node)).for_each(|copy| open.add(copy)),
-                Choice::Diverged([one, other]) => open.by_hand.push(undecidable(format!(
-                    "The copies on {} and {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
-                    name(one),
-                    name(other)
-                ))),
-                Choice::Unordered => open.by_hand.push(undecidable(format!(
-                    "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
-                    name(shard.master)
-                ))),
-            }
+            open.add_choice(imported, &shard);
             let Some(master) = shard.of_listed_master() else {
                 continue;
             };
@@ -76,6 +59,41 @@ continue;
             }
         }
         open
+    }
+
+    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard) {
+        let name = |node: usize| imported.any_name(node);
+        let unordered = format!(
+            "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
+            name(shard.master)
+        );
+        let why = match shard.choice() {
+            Choice::Keep(kept) => {
+                let start = kept
+                    .copy
+                    .and_then(|copy| start_of_forgotten(imported, &copy));
+                return self.by_hand.extend(start);
+            }
+            Choice::Look(mut copies) => {
+                // No folder has the id of a displaced master. Alternatives cover its cases, but not those of lone nodes.
+                copies.retain(|copy| !imported.is_displaced(copy.node));
+                let has_lone = shard
+                    .copies
+                    .iter()
+                    .any(|copy| imported.lone(copy.node).is_some());
+                if !copies.is_empty() || !has_lone {
+                    return copies.iter().for_each(|copy| self.add(copy));
+                }
+                unordered
+            }
+            Choice::Diverged(nodes) => format!(
+                "The copies on {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
+                list(&nodes.map(name))
+            ),
+            Choice::Unordered => unordered,
+        };
+        self.by_hand
+            .push(NextStep::new(format!("{why}. {BY_HAND}")));
     }
 
     fn add(&mut self, copy: &ShardCopy) {
@@ -132,13 +150,18 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<NextS
         .get(kept.node)
         .filter(|named| named.is_added)?
         .name;
+    let how = match kept.place {
+        Place::Snapshot => " with appendonly no",
+        Place::AppendOnlyFile => " with appendonly yes",
+        Place::Files | Place::Memory | Place::LoadedFiles => "",
+    };
     Some(NextStep {
         when: kept
             .seen()
             .is_none()
             .then(|| format!("{name} can be started")),
         ..NextStep::new(format!(
-            "Save the data of the replicas of {name}. Then start it, and give `redrill incident` its address too"
+            "Save the data of the replicas of {name}. Then start it{how}, and give `redrill incident` its address too"
         ))
     })
 }

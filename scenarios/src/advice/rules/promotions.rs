@@ -13,7 +13,7 @@ use redrill_sim::words::list;
 
 use super::dead_ends::Situation;
 use super::restore::{Heir, Restore};
-use super::returned_slots::{after_clearing, clear_marks};
+use super::returned_slots::after_clearing;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
 use crate::layout::Layout;
@@ -296,7 +296,7 @@ impl Situation<'_> {
                 name,
                 &replicas,
                 &slots.ranges(),
-                assignment,
+                &assignment,
             ));
         }
         let old = lost
@@ -493,19 +493,20 @@ pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
             [crate::advice::change::meet(name)],
         );
     }
-    if !unowned.is_empty() {
-        let replicas =
-            layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
-        change
-            .tasks
-            .extend(clear_marks(layout, name, &layout.names(&replicas), &unowned).tasks);
-        let step = claim(layout, name, &unowned);
-        change.on(
-            name,
-            [Act::Repair(
-                step.only_if([Fact::Answers, Fact::MayHaveKeys(unowned)]),
-            )],
-        );
+    if unowned.is_empty() {
+        return change;
     }
-    change
+    let step =
+        claim(layout, name, &unowned).only_if([Fact::Answers, Fact::MayHaveKeys(unowned.clone())]);
+    let mut assignment = Change::default();
+    assignment.on(name, [Act::Repair(step)]);
+    let replicas =
+        layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
+    change.then(&after_clearing(
+        layout,
+        name,
+        &layout.names(&replicas),
+        &unowned,
+        &assignment,
+    ))
 }

@@ -55,13 +55,13 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     let (moved, down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
     let mut change = Change::new(title(layout, down.iter().map(|(_, heir, _)| *heir)));
+    change.on_each(rivals(layout, restores), [bar("yes")]);
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
         change.on(
             layout.name(*node),
             [Act::Wait(Fact::IsNotBeyond(position.clone()))],
         );
     }
-    change.on_each(rivals(layout, restores), [bar("yes")]);
     let witness = layout.running().first().map(|node| layout.name(*node));
     for (restore, heir, work) in down {
         let is_down = still_down(layout, restore.master).filter(|_| heir.node != restore.master);

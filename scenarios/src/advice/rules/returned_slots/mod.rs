@@ -43,7 +43,7 @@ impl Return<'_> {
 
         let own: Vec<&str> = own.iter().map(|named| named.name.as_str()).collect();
         let slots = self.slots.ranges();
-        let mut change = after_clearing(layout, &self.heir.name, &own, &slots, assignment);
+        let mut change = after_clearing(layout, &self.heir.name, &own, &slots, &assignment);
         for replica in others {
             let step = Step::new(&replica.name, deletion(&slots));
             change.on(&replica.name, [Act::Repair(step)]);
@@ -97,38 +97,25 @@ impl Return<'_> {
     }
 }
 
-/// It has no step for a version without the bug.
-pub(super) fn clear_marks(
-    layout: &Layout,
-    heir: &str,
-    replicas: &[&str],
-    slots: &[SlotRange],
-) -> Change {
-    let mut change = Change::default();
-    if may_have_bug(layout) {
-        for replica in replicas {
-            // If it has been promoted since the list, it would delete slots of its own.
-            let follows = Fact::Follows(heir.to_owned());
-            let step = Step::new(replica, deletion(slots)).only_if([follows]);
-            change.on(replica, [Act::Repair(step)]);
-        }
-    }
-    change
-}
-
+/// The `assignment` of slots to the heir, after these replicas of it have cleared their marks.
 pub(super) fn after_clearing(
     layout: &Layout,
     heir: &str,
     replicas: &[&str],
     slots: &[SlotRange],
-    assignment: Change,
+    assignment: &Change,
 ) -> Change {
-    let clearing = clear_marks(layout, heir, replicas, slots);
-    let mut checks = Change::default();
-    if !clearing.tasks.is_empty() {
-        checks.on(heir, [conditions(heir, &assignment)]);
+    let mut clearing = Change::default();
+    if may_have_bug(layout) && !replicas.is_empty() {
+        clearing.on(heir, [conditions(heir, assignment)]);
+        for replica in replicas {
+            // If it has been promoted since the list, it would delete slots of its own.
+            let follows = Fact::Follows(heir.to_owned());
+            let step = Step::new(replica, deletion(slots)).only_if([follows]);
+            clearing.on(replica, [Act::Repair(step)]);
+        }
     }
-    checks.then(&clearing).then(&assignment)
+    clearing.then(assignment)
 }
 
 /// All versions with the bug have this command.

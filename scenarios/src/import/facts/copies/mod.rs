@@ -81,6 +81,8 @@ pub(crate) struct Seen {
     /// It has the writes of the shard up to this time.
     pub(crate) has_all_until_s: Option<u64>,
     pub(crate) has_none_after_s: Option<u64>,
+    /// That of its master, if its file has changed later. A file of the master that reaches this time is complete.
+    pub(crate) last_pong_s: Option<u64>,
     /// When its append-only file began without any key.
     pub(crate) began_empty_s: Option<u64>,
     /// The other file beside it may have more: a much later snapshot, or an unreadable append-only file.
@@ -116,7 +118,7 @@ impl ShardCopy {
 }
 
 impl Shard {
-    /// `None` if a lone node has it now.
+    /// That of [`Self::master`]. `None` if it now belongs to a lone node with another id.
     pub(crate) fn of_listed_master(&self) -> Option<&ShardCopy> {
         self.copies.iter().find(|copy| copy.node == self.master)
     }

@@ -87,7 +87,11 @@ fn is_continued(earlier: &Seen, later: &Seen) -> bool {
 
 fn by_time(own: &Seen, other: &Seen, is_master: bool) -> Contains {
     let lead_s = if is_master { SAME_WRITE_S } else { 0 };
-    let times = own.has_all_until_s.zip(other.has_none_after_s);
+    let end_s = other
+        .last_pong_s
+        .filter(|_| is_master)
+        .or(other.has_none_after_s);
+    let times = own.has_all_until_s.zip(end_s);
     let is_later = is_master && own.is_final
         || times.is_some_and(|(own_s, other_s)| own_s.saturating_add(lead_s) >= other_s);
     let restarts = own.began_empty_s.zip(other.has_none_after_s);

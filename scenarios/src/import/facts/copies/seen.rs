@@ -208,9 +208,9 @@ impl Evidence<'_> {
             .contact
             .filter(|contact| !self.is_master && contact.was_silent_at(changed_ms));
         let unlinked_ms = unlinked_ms.filter(|since_ms| file.changed_s >= since_ms / 1000);
-        if let Some(last_ms) = ended.map(|contact| contact.answered_ms).or(unlinked_ms) {
+        if ended.is_some() || unlinked_ms.is_some() {
             seen.has_all_until_s = None;
-            seen.has_none_after_s = Some(last_ms / 1000);
+            seen.last_pong_s = ended.map(|contact| contact.answered_ms / 1000);
         }
         seen
     }

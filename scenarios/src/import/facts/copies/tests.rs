@@ -416,3 +416,12 @@ fn a_former_master_belongs_to_the_shard_of_its_old_slots_and_its_successor_conti
     with(6000, 3).gives("diverged");
     with(0, 300).gives("keep [m2], save []");
 }
+
+#[test]
+fn a_replica_that_was_cut_off_with_its_master_may_have_later_writes_than_its_sibling() {
+    Evidence::default()
+        .gone("m2")
+        .look(R2A, &appended(1010))
+        .look(R2B, &appended(1000))
+        .gives("unordered");
+}
