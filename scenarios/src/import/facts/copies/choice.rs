@@ -79,11 +79,11 @@ impl Shard {
     fn obstacle(&self) -> Choice {
         let copies = || self.copies.iter();
         let is_open = |copy: &&ShardCopy| {
-            let may_tell = copy.content == Content::NotSeen
-                || copy.seen().is_some_and(|seen| seen.needs_files);
+            // Only a time compares it with an append-only file, also if a sibling has the same offset.
+            let needs_files = copy.seen().is_some_and(|seen| seen.needs_files) && !copy.is_empty();
             let is_contained = copies()
                 .any(|other| other.node != copy.node && contains(other, copy) == Contains::Proved);
-            may_tell && !is_contained
+            needs_files || copy.content == Content::NotSeen && !is_contained
         };
         let open: Vec<ShardCopy> = copies().filter(is_open).cloned().collect();
         if !open.is_empty() {

@@ -425,3 +425,15 @@ fn a_replica_that_was_cut_off_with_its_master_may_have_later_writes_than_its_sib
         .look(R2B, &appended(1000))
         .gives("unordered");
 }
+
+#[test]
+fn equal_replicas_whose_links_have_timed_out_are_compared_with_the_master_by_their_files() {
+    let info = replica(300, 'a', 900, 40) + "aof_enabled:1\n";
+    let timed_out = Evidence::default().info(R2A, info.clone()).info(R2B, info);
+    timed_out.gives("look at m2 r2a r2b");
+    timed_out
+        .look(M2, &appended(990))
+        .look(R2A, &appended(1000))
+        .look(R2B, &appended(1000))
+        .gives("keep [r2a], save [m2]");
+}
