@@ -45,9 +45,12 @@ use referee::Verdict;
 /// Of the clusters that a simple way repairs. In the samples, redrill must repair all.
 const LEAST_REPAIRED: f64 = 0.95;
 
+/// Equal replicas of a master without power, and two replicas with keys that their master has dropped.
+const ONCE_WRONG: [usize; 2] = [2107, 2141];
+
 #[test]
 fn the_repair_of_a_random_drill_keeps_as_many_writes_as_the_best_simple_way() {
-    let sample = (0..10).collect();
+    let sample = (0..10).chain(ONCE_WRONG).collect();
     judge_all("REPAIR_SEEDS", sample, None, |seed, server| {
         Case::drawn(seed as u64, server)
     });

@@ -161,7 +161,9 @@ impl Assignment<'_> {
         });
         let heir = &self.heir.name;
         let mut change = promotions::assign(layout, heir, &self.slots.ranges(), self.keys, &others);
-        let at_risk = losers.into_iter().chain(self.replica_with_more_keys());
+        let at_risk = losers
+            .into_iter()
+            .chain(self.replicas_with_more_keys().unwrap_or_default());
         change.stakes.memory.extend(at_risk.map(str::to_owned));
         change.cautions.extend(self.of_uncounted_replica());
         let returned = Return {
@@ -185,7 +187,7 @@ impl Assignment<'_> {
     }
 
     /// A master can delete the keys of slots that it loses, while its replicas keep them.
-    fn replica_with_more_keys(&self) -> Option<&str> {
+    fn replicas_with_more_keys(&self) -> Option<Vec<&str>> {
         let (id, counts) = (
             self.heir.node.id,
             self.imported.known.unowned_keys.as_ref()?,
@@ -194,15 +196,15 @@ impl Assignment<'_> {
             .by_node
             .get(&id)
             .filter(|_| !counts.hiding.contains(&id))?;
-        let holder = self.own_replicas().find(|replica| {
+        let holders = self.own_replicas().filter(|replica| {
             let mut slots = counts
                 .by_node
                 .get(&replica.node.id)
                 .into_iter()
                 .flat_map(|own| own.keys());
             slots.any(|slot| self.slots.contains(*slot) && !of_heir.contains_key(slot))
-        })?;
-        Some(&holder.name)
+        });
+        Some(holders.map(|replica| replica.name.as_str()).collect())
     }
 
     /// Whether its keys are no copy of those of a running master.
