@@ -352,9 +352,15 @@ fn a_shard_with_fewer_replicas_than_the_others_may_have_one_that_no_list_shows()
 
 #[test]
 fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a_snapshot_since() {
-    let list =
-        masters("master") + &line(4, "slave,fail", Some(2), "").replace(" 0 0 ", " 901000 900000 ");
-    for (uptime_s, appends, is_warned) in [(50, 0, true), (500, 0, false), (50, 1, false)] {
+    for (pong_ms, uptime_s, appends, is_warned) in [
+        (900_000, 50, 0, true),
+        (0, 50, 0, true),
+        (900_000, 500, 0, false),
+        (900_000, 50, 1, false),
+    ] {
+        let dead =
+            line(4, "slave,fail", Some(2), "").replace(" 0 0 ", &format!(" 901000 {pong_ms} "));
+        let list = masters("master") + &dead;
         let info = format!(
             "server_time_usec:1000000000 uptime_in_seconds:{uptime_s} aof_enabled:{appends}"
         );
@@ -391,4 +397,13 @@ fn the_files_of_a_forgotten_master_are_compared_with_those_of_its_dead_replica()
     assert_has(&advice(&[]), "Look at the files of m3 and r3");
     assert_has(&advice(&[700, 800]), "Start r3. Promote r3");
     assert_no_commands(&advice(&[800, 700]), "Then start it");
+    assert!(!advice(&[800, 700]).contains("Do not start"));
+}
+
+#[test]
+fn a_dead_replica_must_not_start_beside_its_master_without_a_nodes_conf() {
+    let list = masters("master,fail,noaddr") + &line(4, "slave,fail", Some(3), "");
+    let mut nodes = Nodes::of_masters(&list).with_lone(7, "11000-12000", 1000, &loaded(9, 600, 0));
+    nodes.answers.remove(&address(3));
+    assert_has(&nodes.advice(&list), "Do not start r3 yet");
 }

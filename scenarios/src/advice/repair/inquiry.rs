@@ -43,19 +43,19 @@ impl Open {
         let mut open = Self::default();
         for shard in imported.lost_shards() {
             open.add_choice(imported, &shard);
-            let Some(master) = shard.of_listed_master() else {
-                continue;
-            };
-            if imported.is_displaced(master.node) {
+            if imported.is_displaced(shard.master) {
                 let replicas = shard
                     .copies
                     .iter()
                     .filter(|copy| !copy.is_master && !copy.runs());
                 open.not_to_start.extend(replicas.map(|copy| copy.node));
-            } else if master.is_loading {
-                open.loading_masters.push(master.node);
-            } else if !master.runs() && master.can_serve() {
-                open.not_to_start.push(master.node);
+            } else if let Some(master) = shard.of_listed_master().filter(|_| shard.kept().is_none())
+            {
+                if master.is_loading {
+                    open.loading_masters.push(master.node);
+                } else if !master.runs() && master.can_serve() {
+                    open.not_to_start.push(master.node);
+                }
             }
         }
         open

@@ -57,10 +57,11 @@ impl RealCluster {
             .answers
             .get(&master)
             .filter(|answers| !answers.appends());
-        let times = answers
-            .and_then(started_ms)
-            .zip(LastContact::with(dead_replica, self));
-        times.is_some_and(|(start_ms, contact)| start_ms + ROUNDING_MS > contact.answered_ms)
+        // After a restart of all nodes, none remembers its last answer.
+        let answered_ms = LastContact::with(dead_replica, self).map(|contact| contact.answered_ms);
+        answers.and_then(started_ms).is_some_and(|start_ms| {
+            answered_ms.is_none_or(|last_ms| start_ms + ROUNDING_MS > last_ms)
+        })
     }
 }
 
