@@ -253,7 +253,7 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<Repair> {
     let assignments = unowned_slots::find(imported).into_iter();
     let assignments =
         assignments.map(|assignment| (assignment.change(layout), assignment.condition()));
-    let others = return_of_forgotten(imported)
+    let others = return_of_forgotten(imported, layout)
         .into_iter()
         .chain(end_of_imports(imported));
     let changes = assignments.chain(others.map(|change| (change, None)));

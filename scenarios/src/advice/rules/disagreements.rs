@@ -4,18 +4,20 @@ use indexmap::IndexSet;
 use redrill_sim::words::list;
 
 use crate::advice::change::act::Act;
+use crate::advice::change::durations::gossip_s;
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Change, meet};
 use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::{Imported, NamedNode};
+use crate::layout::Layout;
 
 /// Masters, present or future, that others have forgotten. If two nodes claim a slot, one would lose its keys when they meet.
-pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
+pub(crate) fn return_of_forgotten(imported: &Imported<'_>, layout: &Layout) -> Option<Change> {
     if imported.known.has_two_masters() {
         return None;
     }
     let mut change = Change::default();
-    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If the script stops, start it again.".to_owned());
+    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If the script stops, ask redrill again after that time.".to_owned());
     let spare = spare_replicas(imported);
     let mut names = IndexSet::new();
     let found = &imported.disagreements;
@@ -57,11 +59,25 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>) -> Option<Change> {
             }
         }
     }
+    check_again(&mut change, layout);
     change.title = format!(
         "Let the other nodes meet {} again",
         list(&Vec::from_iter(names))
     );
     (!change.tasks.is_empty()).then_some(change)
+}
+
+/// Since Redis 7.2, gossip carries `CLUSTER FORGET` for a minute, and removes a node that was just met.
+fn check_again(change: &mut Change, layout: &Layout) {
+    let steps = change.all_steps();
+    let seconds = gossip_s(&layout.scenario);
+    change.on_each(
+        steps.last().map(|step| step.node.as_str()),
+        [Act::Sleep { seconds }],
+    );
+    for check in steps.into_iter().flat_map(|step| step.after) {
+        change.on(&check.node, [Act::Wait(check.fact)]);
+    }
 }
 
 /// Their shards are repaired with another copy.
