@@ -130,6 +130,10 @@ impl Cluster {
     }
 
     fn readable_keys(&self) -> usize {
+        // Until gossip brings the new owner, a node redirects to the old one, whose slots follow this word.
+        let has_old_owner =
+            |node: &usize| self.send(*node, "CLUSTER NODES").contains("disconnected ");
+        wait("new owner", || !self.running.keys().any(has_old_owner));
         self.running
             .keys()
             .for_each(|node| self.until(*node, "CLUSTER INFO", "cluster_state:ok"));
