@@ -113,7 +113,9 @@ pub fn no_takeover(obstacle: &Obstacle, name: impl Fn(usize) -> String) -> Strin
             quorum.voters
         ),
         Obstacle::VotesRefused => "the other masters do not vote for its replicas".to_owned(),
-        Obstacle::NoReplica | Obstacle::ReplicasLost => "no replica of it is left".to_owned(),
+        Obstacle::NoReplica => "no replica of it is left".to_owned(),
+        // Their files may be the best copy.
+        Obstacle::ReplicasLost => "no replica of it runs".to_owned(),
         Obstacle::ReplicasUnfit(replicas) => {
             let verb = if replicas.len() == 1 { "does" } else { "do" };
             let replicas = replicas.iter().map(|(replica, _)| name(*replica));

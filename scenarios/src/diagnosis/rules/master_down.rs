@@ -10,7 +10,7 @@ use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::codes;
 use redrill_reports::text::rough_time;
 use redrill_sim::dead_ends::no_takeover;
-use redrill_sim::judge::cluster_state::{Link, Obstacle, Process, Quorum, Role, State, Unfit};
+use redrill_sim::judge::cluster_state::{Link, Process, Quorum, Role, State, Unfit};
 use redrill_sim::succession::Refusal;
 
 use crate::diagnosis::outage::{Reason, Unless};
@@ -39,8 +39,6 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     let each = dead.map(|master| {
         let name = |node: usize| imported.nodes[node].name.clone();
         let why = match state.lack_of_heirs(master) {
-            // Their files may be the best copy.
-            Ok(Some(Obstacle::ReplicasLost)) => "no replica of it runs".to_owned(),
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
             Ok(None) | Err(_) => "no replica has taken over".to_owned(),
         };
