@@ -116,25 +116,24 @@ impl Evidence<'_> {
             .zip(self.contact)
             .is_some_and(|(end_ms, contact)| contact.has_ended_link(end_ms));
         let end_s = end_ms.map(|ms| ms / 1000);
-        let mut seen = Seen {
+        let file = self.look().and_then(|look| look.append_only.as_ref());
+        let times = match file.filter(|_| has_file && !is_final) {
+            Some(Ok(file)) => self.of_appended(file, started_ms(answers).filter(|_| has_restarted)),
+            Some(Err(Unreadable)) | None => Seen {
+                has_all_until_s: end_s.filter(|_| is_final),
+                has_none_after_s: end_s,
+                ..Seen::default()
+            },
+        };
+        Seen {
             keys: answers.keys(),
             // An append-only file has no replication id, so the node has drawn a new one.
             position: position(answers).filter(|_| !(has_file && has_restarted)),
             continues: continued(answers),
             is_final,
-            has_all_until_s: end_s.filter(|_| is_final),
-            has_none_after_s: end_s,
             needs_files: has_file && !is_final && self.look().is_none(),
-            ..Seen::default()
-        };
-        let file = self.look().and_then(|look| look.append_only.as_ref());
-        if let Some(Ok(file)) = file.filter(|_| has_file && !is_final) {
-            let of_file = self.of_appended(file, started_ms(answers).filter(|_| has_restarted));
-            seen.has_all_until_s = of_file.has_all_until_s;
-            seen.has_none_after_s = of_file.has_none_after_s;
-            seen.began_empty_s = of_file.began_empty_s;
+            ..times
         }
-        seen
     }
 
     fn is_of_other_shard(&self, own: &Position) -> bool {

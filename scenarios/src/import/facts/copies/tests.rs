@@ -378,13 +378,14 @@ fn a_snapshot_that_is_much_later_than_the_append_only_file_beside_it_must_be_sav
 
 #[test]
 fn a_file_that_has_changed_after_the_end_of_the_master_is_not_the_newer_one() {
-    let of_master = |time_s| {
-        pair()
+    let restarted = replica(200, 'c', 500, -1) + "aof_enabled:1\nuptime_in_seconds:60\n";
+    for (time_s, wanted) in [(1000, "keep [m2], save [r2a]"), (900, "unordered")] {
+        let files = pair()
             .look(M2, &appended(time_s))
-            .look(R2A, &appended(1050))
-    };
-    of_master(1000).gives("keep [m2], save [r2a]");
-    of_master(900).gives("unordered");
+            .look(R2A, &appended(1050));
+        files.gives(wanted);
+        files.info(R2A, restarted.clone()).gives(wanted);
+    }
 }
 
 #[test]
