@@ -124,8 +124,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
     let has_data = |heir: &usize| {
         let named = &imported.nodes[*heir];
         let answers = imported.known.answers.get(&named.node.id);
-        let is_empty =
-            answers.is_some_and(|answers| answers.keys() == Some(0) && !answers.is_loading());
+        let is_empty = answers.is_some_and(|answers| answers.loaded_keys() == Some(0));
         !is_empty && !named.condition.is_some_and(Condition::lacks_data)
     };
     let holders = imported.names(heirs().filter(has_data));

@@ -209,6 +209,10 @@ impl Layout {
         masters
     }
 
+    pub(crate) fn running_replicas_of(&self, master: usize) -> Vec<usize> {
+        self.all(|node| self.runs(node) && self.nodes()[node].replica_of == Some(master))
+    }
+
     /// Those that run and are in sync.
     pub(crate) fn replicas_of(&self, master: usize) -> Vec<usize> {
         self.all(|it| self.nodes()[it].replica_of == Some(master) && self.is_well(it))

@@ -132,6 +132,7 @@ impl Search<'_> {
         Some(Restore {
             master: self.in_layout(shard.master)?,
             is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
+            is_master_displaced: self.imported.is_displaced(shard.master),
             lacks_votes: self.are_masters_apart(),
             heir,
             at_risk: at_risk.filter_map(|node| self.in_layout(node)).collect(),

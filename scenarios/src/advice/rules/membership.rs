@@ -147,9 +147,7 @@ pub(crate) fn adopt(
     };
     let mut members = layout.running().into_iter();
     let witness = layout.name(members.find(|node| !layout.nodes()[*node].is_spare)?);
-    let replicas =
-        layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(lost));
-    let replicas = layout.names(&replicas);
+    let replicas = layout.names(&layout.running_replicas_of(lost));
 
     let mut change = Change::new(format!("Give the slots of {old} to {name}, with its keys"));
     change.on(witness, [Act::Wait(sees(old))]);

@@ -500,12 +500,10 @@ pub(crate) fn rejoin(layout: &Layout, master: usize) -> Change {
         claim(layout, name, &unowned).only_if([Fact::Answers, Fact::MayHaveKeys(unowned.clone())]);
     let mut assignment = Change::default();
     assignment.on(name, [Act::Repair(step)]);
-    let replicas =
-        layout.all(|node| layout.runs(node) && layout.nodes()[node].replica_of == Some(master));
     change.then(&after_clearing(
         layout,
         name,
-        &layout.names(&replicas),
+        &layout.names(&layout.running_replicas_of(master)),
         &unowned,
         &assignment,
     ))

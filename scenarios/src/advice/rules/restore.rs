@@ -9,7 +9,6 @@ use super::returns::start_and_meet;
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, Work};
-use crate::drill::Condition;
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
@@ -18,6 +17,8 @@ use crate::layout::Layout;
 pub(crate) struct Restore {
     pub(crate) master: usize,
     pub(crate) is_master_loading: bool,
+    /// Another node answers at its address.
+    pub(crate) is_master_displaced: bool,
     /// The real masters do not reach or know each other well enough for an election. Those of a drill always do.
     pub(crate) lacks_votes: bool,
     /// `None` if no node of the shard can start.
@@ -64,7 +65,7 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     }
     let witness = layout.running().first().map(|node| layout.name(*node));
     for (restore, heir, work) in down {
-        let is_down = still_down(layout, restore.master).filter(|_| heir.node != restore.master);
+        let is_down = still_down(layout, restore).filter(|_| heir.node != restore.master);
         for fact in still_owns(layout, restore.master)
             .into_iter()
             .chain(is_down)
@@ -127,7 +128,7 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
         let master = layout.name(restore.master).to_owned();
         if restore.is_master_loading {
             change.stakes.to_kill.insert(master);
-        } else if is_displaced(layout, restore.master) {
+        } else if restore.is_master_displaced {
             change.stakes.displaced.insert(master);
         } else {
             change.stakes.must_not_run.insert(master);
@@ -150,18 +151,14 @@ fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
 }
 
 /// A replica that starts copies whatever answers at the address of its master.
-fn still_down(layout: &Layout, master: usize) -> Option<Fact> {
-    let spec = &layout.nodes()[master];
-    let fact = if is_displaced(layout, master) {
+fn still_down(layout: &Layout, restore: &Restore) -> Option<Fact> {
+    let spec = &layout.nodes()[restore.master];
+    let fact = if restore.is_master_displaced {
         Fact::LostContact
     } else {
         Fact::SeesDown
     };
     spec.id.map(|_| fact(spec.name.clone()))
-}
-
-fn is_displaced(layout: &Layout, master: usize) -> bool {
-    layout.troubles[master].condition == Some(Condition::Replaced)
 }
 
 /// The repair of one shard can bring the quorum back before the others have their heirs.

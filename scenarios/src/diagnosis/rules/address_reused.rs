@@ -9,12 +9,11 @@ use redrill_sim::words::list;
 
 use super::master_down;
 use crate::diagnosis::outage::Reason;
-use crate::drill::Condition;
 use crate::import::facts::imported::Imported;
 
 /// The sentence must not claim that the files are lost.
 pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
-    let is_replaced = |node: &usize| imported.nodes[*node].condition == Some(Condition::Replaced);
+    let is_replaced = |node: &usize| imported.is_displaced(*node);
     let mut replaced = imported.state.lost_owners().filter(is_replaced);
     let names = list(&imported.names(replaced.clone()));
     let sentence = format!("Another node answers at the old address of {names} (noaddr)");

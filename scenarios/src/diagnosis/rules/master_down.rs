@@ -15,7 +15,6 @@ use redrill_sim::succession::Refusal;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::some_of;
-use crate::drill::Condition;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_forgotten, is_loading, is_long_silent, silent_ms};
@@ -62,8 +61,7 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
 
 /// A lost master that hangs, or whose address another node has, is the subject of another rule.
 pub(super) fn seems_dead(imported: &Imported<'_>, master: usize) -> bool {
-    imported.state.members[master].process == Ok(Process::Down)
-        && imported.nodes[master].condition != Some(Condition::Replaced)
+    imported.state.members[master].process == Ok(Process::Down) && !imported.is_displaced(master)
 }
 
 fn may_be_replaced(state: &State, master: usize) -> bool {

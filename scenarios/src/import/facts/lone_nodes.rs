@@ -36,7 +36,7 @@ impl LoneNode {
 
     /// `None` while it loads, or if it refuses `INFO`.
     pub(crate) fn keys(&self) -> Option<u64> {
-        self.answers.keys().filter(|_| !self.answers.is_loading())
+        self.answers.loaded_keys()
     }
 
     pub(crate) fn has_keys(&self) -> bool {

@@ -166,6 +166,11 @@ impl NodeAnswers {
         self.databases().next().is_some()
     }
 
+    /// Also `None` while it loads, because the count is still growing.
+    pub(crate) fn loaded_keys(&self) -> Option<u64> {
+        self.keys().filter(|_| !self.is_loading())
+    }
+
     /// The number of keys in all databases; `None` if the reply ends before them.
     pub(crate) fn keys(&self) -> Option<u64> {
         // Without keys, the last section is empty. The one before it shows that the reply is complete.

@@ -105,6 +105,13 @@ impl Fields<'_> {
     }
 }
 
+impl AppendOnlyFile {
+    /// Its time has only seconds, so the same second counts too.
+    pub(crate) const fn has_changed_since(&self, unix_ms: u64) -> bool {
+        self.changed_s >= unix_ms / 1000
+    }
+}
+
 impl Look {
     /// Whether the line is meant to be one, also if it is damaged.
     pub(crate) fn is_in(line: &str) -> bool {

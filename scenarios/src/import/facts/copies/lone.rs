@@ -86,9 +86,11 @@ impl Imported<'_> {
     /// A lone node is a master, and appends each key that expires. So a time after its start is no write of the shard.
     fn times_of_file(&self, lone: &LoneNode) -> Seen {
         let look = latest_look(self.known, lone.line.id).filter(|_| lone.answers.appends());
-        let start_s = started_ms(&lone.answers).map(|ms| ms / 1000);
+        let start_ms = started_ms(&lone.answers);
         match look.and_then(|look| look.append_only.as_ref()) {
-            Some(Ok(file)) if Some(file.changed_s) < start_s => Seen::of_append_only_file(file),
+            Some(Ok(file)) if start_ms.is_some_and(|ms| !file.has_changed_since(ms)) => {
+                Seen::of_append_only_file(file)
+            }
             Some(_) | None => Seen {
                 needs_files: lone.answers.appends() && look.is_none(),
                 ..Seen::default()

@@ -66,7 +66,7 @@ fn id_in_files(named: &NamedNode, known: &RealCluster) -> NodeId {
             && look
                 .slot
                 .is_some_and(|slot| named.node.slots.contains(slot))
-            && known.nodes.iter().all(|node| node.id != look.node)
+            && is_of_unknown_node(look, known)
     };
     known
         .looks
@@ -206,8 +206,7 @@ impl Evidence<'_> {
         let ended = self
             .contact
             .filter(|contact| !self.is_master && contact.was_silent_at(changed_ms));
-        let unlinked_ms = unlinked_ms.filter(|since_ms| file.changed_s >= since_ms / 1000);
-        if ended.is_some() || unlinked_ms.is_some() {
+        if ended.is_some() || unlinked_ms.is_some_and(|ms| file.has_changed_since(ms)) {
             seen.has_all_until_s = None;
             seen.last_pong_s = ended.map(|contact| contact.answered_ms / 1000);
         }
@@ -237,6 +236,16 @@ impl Seen {
             ..Self::default()
         }
     }
+}
+
+/// Such files are those of a forgotten node, or of another cluster.
+pub(crate) fn is_of_unknown_node(look: &Look, known: &RealCluster) -> bool {
+    let lone = known.lone.iter().map(|lone| &lone.line);
+    known
+        .nodes
+        .iter()
+        .chain(lone)
+        .all(|node| node.id != look.node)
 }
 
 pub(crate) fn latest_look(known: &RealCluster, node: NodeId) -> Option<&Look> {

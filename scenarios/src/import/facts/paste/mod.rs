@@ -10,6 +10,7 @@ mod tests;
 use redrill_node::NodeId;
 
 use super::real_cluster::RealCluster;
+use crate::import::facts::copies::seen::is_of_unknown_node;
 use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::cluster_info::ClusterInfo;
 use crate::import::read::error::ImportError;
@@ -94,21 +95,15 @@ impl File {
         let lines = self.lines.only(&[Kind::Look]);
         let lines = lines.lines().filter(|line| !line.is_empty());
         let looks: Vec<Option<Look>> = lines.map(Look::parse).collect();
-        let lone = || cluster.lone.iter().map(|lone| &lone.line);
-        let is_foreign = |look: &Look| {
-            cluster
-                .nodes
-                .iter()
-                .chain(lone())
-                .all(|node| node.id != look.node)
-        };
         // A forgotten master has such slots.
         let is_unowned = |slot| cluster.nodes.iter().all(|node| !node.slots.contains(slot));
         let left_out = if looks.contains(&None) {
             Some(LeftOut::DamagedLook(self.name.clone()))
         } else {
             let mut whole = looks.iter().flatten();
-            let foreign = whole.find(|look| is_foreign(look) && !look.slot.is_some_and(is_unowned));
+            let foreign = whole.find(|look| {
+                is_of_unknown_node(look, cluster) && !look.slot.is_some_and(is_unowned)
+            });
             foreign.map(|look| LeftOut::ForeignLook(self.name.clone(), look.node))
         };
         cluster.looks.extend(looks.into_iter().flatten());
