@@ -79,19 +79,17 @@ forgot() {
 }
 # Of a line in CLUSTER NODES. A host name can have these words too.
 is_failing() { found '^[^ ]+ [^ ]+ [^ ]*(fail\??|noaddr)[, ]| disconnected'; }
+# A node that has returned may still have its FAIL mark, but no open ping.
 lost_contact() {
   table || return
   only "^$1"
-  ! found "^$1" || is_failing || refute "the node $1 has returned"
-}
-# A master that has returned may still have its FAIL mark, but no open ping.
-sees_down() {
-  table || return
-  only "^$1"
-  found "^$1" || return 0
-  ! found noaddr || refute "another node has the address of $1" || return
-  found ' disconnected| [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' ||
+  ! found "^$1" || found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' ||
+    found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' ||
     refute "the node $1 has returned"
+}
+sees_down() {
+  lost_contact "$1" || return
+  ! found noaddr || refute "another node has the address of $1"
 }
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
 # Sets $reply to the lines of the nodes that own a slot.
