@@ -5,7 +5,7 @@ use redrill_sim::judge::cluster_state::Role;
 use redrill_sim::words::list;
 
 use crate::advice::change::Work;
-use crate::advice::rules::restore::{Heir, Restore};
+use crate::advice::rules::restore::{Heir, Restore, Restores};
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
 use crate::import::facts::disagreements::Mistake;
@@ -15,7 +15,7 @@ use crate::layout::Layout;
 pub(super) struct Alternative {
     /// Completes "if".
     pub(super) when: Option<String>,
-    pub(super) restores: Vec<Restore>,
+    pub(super) restores: Restores,
 }
 
 struct Search<'a> {
@@ -92,7 +92,10 @@ impl Search<'_> {
         let clauses = self.clauses(&able);
         Some(Alternative {
             when: (!clauses.is_empty()).then(|| clauses.join(", and ")),
-            restores,
+            restores: Restores {
+                shards: restores,
+                lacks_votes: self.are_masters_apart(),
+            },
         })
     }
 
@@ -133,7 +136,6 @@ impl Search<'_> {
             master: self.in_layout(shard.master)?,
             is_master_loading: shard.of_listed_master().is_some_and(|copy| copy.is_loading),
             is_master_displaced: self.imported.is_displaced(shard.master),
-            lacks_votes: self.are_masters_apart(),
             heir,
             at_risk: at_risk.filter_map(|node| self.in_layout(node)).collect(),
             contained: contained.collect(),

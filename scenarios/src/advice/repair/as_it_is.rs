@@ -9,7 +9,7 @@ use redrill_sim::words::list;
 use super::of_run::Patient;
 use crate::advice::change::durations::gossip_s;
 use crate::advice::change::{Act, Change, Work};
-use crate::advice::rules::restore::{self, Restore};
+use crate::advice::rules::restore::{self, Restores};
 use crate::advice::rules::returns::{bring_back, start_and_meet};
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, Applied, prepared};
@@ -114,11 +114,11 @@ impl AsItIs {
     /// Why it does not work.
     pub(super) fn restore(
         &self,
-        restores: &[Restore],
+        restores: &Restores,
         when: Option<String>,
     ) -> Result<Remedy, String> {
         let layout = &self.idle.layout;
-        let beginning = restore::beginning(layout, restores);
+        let beginning = restore::beginning(layout, &restores.shards);
         // Our run has a master that has moved as one that has lost its files.
         let with_moved = beginning
             .has_guess()
@@ -132,7 +132,7 @@ impl AsItIs {
         };
         let repair = patient.repair_with(&sick.trial, Some(restores));
         let repair = repair.ok_or("no commands let all slots take writes")?;
-        let change = restore::finish(layout, restores, repair.change);
+        let change = restore::finish(layout, &restores.shards, repair.change);
         tried(&without_false_marks(layout)?, change, when)
     }
 

@@ -13,7 +13,7 @@ use redrill_sim::state::ClusterState;
 
 use crate::advice::change::{Act, Change};
 use crate::advice::rules::dead_ends::Situation;
-use crate::advice::rules::restore::{self, Restore};
+use crate::advice::rules::restore::{self, Restores};
 use crate::advice::trial::apply::limit_us;
 use crate::advice::trial::{Seen, Trial};
 use crate::drill::written::NewDrill;
@@ -109,12 +109,13 @@ impl Patient<'_> {
     }
 
     /// With `restores`, the lost shards keep these copies.
-    pub(super) fn repair_with(&self, sick: &Trial, restores: Option<&[Restore]>) -> Option<Repair> {
+    pub(super) fn repair_with(&self, sick: &Trial, restores: Option<&Restores>) -> Option<Repair> {
         let before = sick
             .seen
             .as_ref()
             .filter(|it| it.nodes.len() <= MOST_NODES)?;
-        let change = restore::beginning(self.layout, restores.unwrap_or_default());
+        let shards = restores.map(|restores| restores.shards.as_slice());
+        let change = restore::beginning(self.layout, shards.unwrap_or_default());
         let only_waits = change.acts().all(|(_, act)| matches!(act, Act::Wait(_)));
         let trial = if only_waits {
             sick.clone()

@@ -10,7 +10,7 @@ use redrill_sim::words::list;
 use super::configure::{set, set_masterauth};
 use super::moves::{self, Mover, Seat};
 use super::promotions::{Failover, keys_are_on};
-use super::restore::Restore;
+use super::restore::Restores;
 use crate::advice::change::act::{Kept, Setting};
 use crate::advice::change::pod_act::PodAct;
 use crate::advice::change::step::Fact;
@@ -24,7 +24,7 @@ pub(crate) struct Situation<'a> {
     /// Every `requirepass` of the drill.
     pub(crate) passwords: &'a [Word],
     /// The copies to keep, if we have seen those of a real cluster. Otherwise the rules choose by the run.
-    pub(crate) restores: Option<&'a [Restore]>,
+    pub(crate) restores: Option<&'a Restores>,
 }
 
 impl Situation<'_> {

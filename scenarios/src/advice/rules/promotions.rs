@@ -88,7 +88,7 @@ impl Situation<'_> {
 
     fn restore_of(&self, master: NodeId) -> Option<&Restore> {
         let master = self.down_in_layout(master)?;
-        let mut all = self.restores?.iter();
+        let mut all = self.restores?.shards.iter();
         all.find(|restore| restore.master == master)
     }
 
@@ -113,8 +113,7 @@ impl Situation<'_> {
 
     /// The voters of our run know each master, so only the drill says whether the real ones refuse.
     fn has_votes(&self) -> bool {
-        let mut restores = self.restores.into_iter().flatten();
-        if restores.any(|restore| restore.lacks_votes) {
+        if self.restores.is_some_and(|restores| restores.lacks_votes) {
             return false;
         }
         let mut state = State::of_run(self.state);

@@ -12,6 +12,14 @@ use crate::advice::change::{Act, Change, Work};
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
+/// What happens to all lost shards.
+#[derive(Clone, Debug)]
+pub(crate) struct Restores {
+    pub(crate) shards: Vec<Restore>,
+    /// The real masters do not reach or know each other well enough for an election. Those of a drill always do.
+    pub(crate) lacks_votes: bool,
+}
+
 /// What happens to one shard. Nodes are those of the layout.
 #[derive(Clone, Debug)]
 pub(crate) struct Restore {
@@ -19,8 +27,6 @@ pub(crate) struct Restore {
     pub(crate) is_master_loading: bool,
     /// Another node answers at its address.
     pub(crate) is_master_displaced: bool,
-    /// The real masters do not reach or know each other well enough for an election. Those of a drill always do.
-    pub(crate) lacks_votes: bool,
     /// `None` if no node of the shard can start.
     pub(crate) heir: Option<Heir>,
     /// The nodes whose copies may have writes that the heir lacks.
