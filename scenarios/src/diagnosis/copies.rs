@@ -29,7 +29,7 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
 fn role(imported: &Imported<'_>, copy: &ShardCopy) -> &'static str {
     match imported.lone(copy.node) {
         Some(_) => "alone",
-        None if copy.is_master => "master",
+        None if copy.is_master() => "master",
         None => "replica",
     }
 }
@@ -63,7 +63,7 @@ fn of_seen(shard: &Shard, copy: &ShardCopy, seen: &Seen) -> String {
             format!("offset {} in {}", grouped(own.offset), &own.id[..ID_DIGITS])
         }
         (Some(own), _) if is_compared => format!("offset {}", grouped(own.offset)),
-        _ if seen.is_final && copy.is_master => "saved at its shutdown".to_owned(),
+        _ if seen.is_final && copy.is_master() => "saved at its shutdown".to_owned(),
         _ if seen.is_final => "in sync to the end".to_owned(),
         (_, Some(time_s)) if seen.has_all_until_s.is_none() => format!("before {}", utc(time_s)),
         (_, Some(time_s)) => utc(time_s),

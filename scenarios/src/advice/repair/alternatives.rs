@@ -7,7 +7,7 @@ use redrill_sim::words::list;
 use crate::advice::change::Work;
 use crate::advice::rules::restore::{Heir, Restore, Restores};
 use crate::import::facts::copies::choice::{Choice, Kept};
-use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
+use crate::import::facts::copies::{Content, Holder, Place, Shard, ShardCopy};
 use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::Imported;
 use crate::layout::Layout;
@@ -107,7 +107,7 @@ impl Search<'_> {
     fn restore(&self, shard: &Shard, kept: &Kept) -> Option<Restore> {
         let heir = match &kept.copy {
             Some(copy)
-                if copy.is_master
+                if copy.is_master()
                     && (copy.runs() || self.imported.nodes[shard.master].is_added) =>
             {
                 return None;
@@ -120,7 +120,7 @@ impl Search<'_> {
         let at_risk = kept.at_risk.iter().copied().chain(unplaced);
         let heir_node = kept.copy.as_ref().map(|copy| copy.node);
         let siblings = shard.copies.iter().filter(|copy| {
-            let is_replica = !copy.is_master && self.imported.lone(copy.node).is_none();
+            let is_replica = !copy.is_master() && self.imported.lone(copy.node).is_none();
             is_replica && copy.runs() && Some(copy.node) != heir_node
         });
         let may_stand = |copy: &&ShardCopy| {
@@ -179,7 +179,7 @@ impl Search<'_> {
         };
         let position = copy.seen().and_then(|seen| seen.position.clone());
         // A former master starts as one, and draws a new replication id.
-        let keeps_id = copy.runs() || !(copy.is_master || copy.is_former_master);
+        let keeps_id = copy.runs() || copy.holder == Holder::Other;
         Some(Heir {
             node: self.in_layout(copy.node)?,
             start,

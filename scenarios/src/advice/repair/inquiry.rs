@@ -47,7 +47,7 @@ impl Open {
                 let replicas = shard
                     .copies
                     .iter()
-                    .filter(|copy| !copy.is_master && !copy.runs());
+                    .filter(|copy| !copy.is_master() && !copy.runs());
                 open.not_to_start.extend(replicas.map(|copy| copy.node));
             } else if let Some(master) = shard.of_listed_master().filter(|_| shard.kept().is_none())
             {

@@ -36,7 +36,7 @@ impl Shard {
         let best = usable().filter(has_all).min_by_key(|copy| {
             let at_risk = self.keeping(Some(copy)).at_risk.len();
             let is_ready = copy.runs() && at_risk == 0;
-            (at_risk, !is_ready, !copy.is_master, !copy.runs())
+            (at_risk, !is_ready, !copy.is_master(), !copy.runs())
         });
         if best.is_some() || usable().next().is_none() {
             Choice::Keep(self.keeping(best))

@@ -6,7 +6,7 @@ use redrill_node::SavedNode;
 
 use super::last_contact::started_ms;
 use super::seen::{continued, latest_look, position};
-use super::{Content, Place, Seen, Shard, ShardCopy};
+use super::{Content, Holder, Place, Seen, Shard, ShardCopy};
 use crate::import::facts::ghosts;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::lone_nodes::LoneNode;
@@ -42,7 +42,9 @@ impl Imported<'_> {
         // If each node of the shard that has lost its address has a lone node, the master is one of these.
         let master = &self.nodes[owner];
         if has_new_id(master) && lone.len() > ghosts::replaced_replicas(self, master) {
-            lone[0].is_master = lone.len() == 1;
+            if let [only] = &mut lone[..] {
+                only.holder = Holder::Master;
+            }
             listed.splice(..1, lone);
         } else {
             listed.extend(lone);
@@ -70,8 +72,7 @@ impl Imported<'_> {
         };
         ShardCopy {
             node: self.nodes.len() + index,
-            is_master: false,
-            is_former_master: false,
+            holder: Holder::Other,
             place,
             content: Content::Seen(Seen {
                 keys: lone.keys(),

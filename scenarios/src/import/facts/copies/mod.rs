@@ -30,13 +30,20 @@ pub(crate) struct Shard {
 #[derive(Clone, Debug)]
 pub(crate) struct ShardCopy {
     pub(crate) node: usize,
-    pub(crate) is_master: bool,
-    /// A failover has replaced it, and it has not run since.
-    pub(crate) is_former_master: bool,
+    pub(crate) holder: Holder,
     pub(crate) place: Place,
     pub(crate) content: Content,
     /// Its process runs, but has only a part of its files in memory yet.
     pub(crate) is_loading: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Holder {
+    Master,
+    /// A failover has replaced it, and it has not run since.
+    FormerMaster,
+    /// A replica, or a lone node whose old role is unknown.
+    Other,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -94,6 +101,10 @@ pub(crate) struct Seen {
 }
 
 impl ShardCopy {
+    pub(crate) fn is_master(&self) -> bool {
+        self.holder == Holder::Master
+    }
+
     pub(crate) const fn seen(&self) -> Option<&Seen> {
         if let Content::Seen(seen) = &self.content {
             Some(seen)

@@ -4,7 +4,7 @@
 //! so there we go by the time of the last write. That is a hint, because clocks differ and a copied file has a new time.
 //! It is enough to choose, but not to overwrite the other copy before the operator has saved it.
 
-use super::{Place, Seen, ShardCopy};
+use super::{Holder, Place, Seen, ShardCopy};
 
 /// A master and its replica write the same command at slightly different times, by their own clocks.
 const SAME_WRITE_S: u64 = 1;
@@ -47,15 +47,15 @@ fn by_evidence(own: &ShardCopy, other: &ShardCopy) -> Contains {
     let unseen = Seen::default();
     let theirs = other.seen().unwrap_or(&unseen);
     // The files of a master have nothing that its last process lacked, unless that has started without them.
-    let is_of_ended_master = seen.is_final && other.is_master && other.place != Place::Memory;
+    let is_of_ended_master = seen.is_final && other.is_master() && other.place != Place::Memory;
     let by_stream = by_stream(seen, theirs);
     match by_stream {
         Some(answer @ (Contains::Proved | Contains::NotShown)) => answer,
         _ if is_of_ended_master && has_far_fewer(seen, theirs) => Contains::Diverged,
         _ if is_of_ended_master => Contains::Proved,
         // A failover changes the replication id, and a snapshot does not have the earlier one.
-        Some(answer) if !(own.is_master && other.is_former_master) => answer,
-        Some(_) | None => by_time(seen, theirs, own.is_master),
+        Some(answer) if !(own.is_master() && other.holder == Holder::FormerMaster) => answer,
+        Some(_) | None => by_time(seen, theirs, own.is_master()),
     }
 }
 

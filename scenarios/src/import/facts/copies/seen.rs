@@ -4,7 +4,7 @@ use redrill_node::{NodeFlags, NodeId};
 use redrill_sim::judge::cluster_state::Process;
 
 use super::last_contact::{LastContact, link_end_ms, started_ms};
-use super::{Content, Hindrance, Place, Seen, ShardCopy};
+use super::{Content, Hindrance, Holder, Place, Seen, ShardCopy};
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_known_to_run, is_loading};
@@ -49,10 +49,16 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
     } else {
         evidence.in_files()
     };
+    let holder = if evidence.is_master {
+        Holder::Master
+    } else if named.has(NodeFlags::MASTER) {
+        Holder::FormerMaster
+    } else {
+        Holder::Other
+    };
     ShardCopy {
         node,
-        is_master: evidence.is_master,
-        is_former_master: !evidence.is_master && named.has(NodeFlags::MASTER),
+        holder,
         place,
         content,
         is_loading,
