@@ -300,6 +300,15 @@ fn a_suspected_master_that_answers_gets_no_takeover() {
 }
 
 #[test]
+fn a_repair_names_the_replicas_of_its_shard_that_stay_barred() {
+    for (replica, is_named) in [(5, true), (6, false)] {
+        let broken = cluster(&list(&[(2, ",fail"), (replica, ",nofailover")]));
+        let scripts = broken.examine("made", &[]).unwrap().repair_scripts();
+        assert_eq!(scripts[0].contains("no-failover stays yes on"), is_named);
+    }
+}
+
+#[test]
 fn slots_of_a_master_that_redis_cli_did_not_reach_are_not_without_owner() {
     let text = format!(
         "Could not connect to Redis at 10.0.0.2:6379: Connection refused\n\

@@ -142,7 +142,19 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
     }
     let remark = "Afterwards, start the other nodes. They copy the data of their master.";
     change.remarks.push(remark.to_owned());
+    change.remarks.extend(lasting_bars(layout, restores));
     change.with_confirmation()
+}
+
+/// Nothing shows who has barred a replica, so we cannot lift that.
+fn lasting_bars(layout: &Layout, restores: &[Restore]) -> Option<String> {
+    let mut barred: Vec<usize> = restores
+        .iter()
+        .flat_map(|restore| layout.running_replicas_of(restore.master))
+        .collect();
+    barred.retain(|node| layout.state().members[*node].settings.no_failover == Ok(true));
+    (!barred.is_empty()).then(|| format!(
+        "{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", list(&layout.names(&barred))))
 }
 
 /// If a replica has taken over since we looked, a node that starts copies that one. A forgotten master owns nothing.
