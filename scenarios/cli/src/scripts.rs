@@ -13,12 +13,12 @@ pub(crate) const REPAIR_FOLDER: &str = "redrill-out/repair";
 pub(crate) fn write_numbered(
     folder: &Path,
     stem: &str,
-    scripts: &[String],
+    scripts: &[impl AsRef<str>],
 ) -> Result<Vec<PathBuf>, String> {
     let mut paths = (1..).map(|number: usize| folder.join(format!("{stem}-{number}.sh")));
     let written: Vec<_> = paths.by_ref().take(scripts.len()).collect();
     for (path, script) in written.iter().zip(scripts) {
-        files::write_script(path, script)?;
+        files::write_script(path, script.as_ref())?;
     }
     while paths
         .next()

@@ -19,7 +19,7 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
             role: role(imported, copy).to_owned(),
             place: if copy.runs() { "memory" } else { "files" }.to_owned(),
             keys: copy.seen().and_then(|seen| seen.keys),
-            recent: recent(&shard, copy),
+            recent: recent(shard, copy),
             is_kept: kept == Some(copy.node),
         }));
     }

@@ -58,9 +58,9 @@ impl Diagnosis {
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
         let damage = damage.map(|(kind, found)| {
             let caution =
-                node_down::newer_files(imported).filter(|_| kind == damaged_nodes::Kind::Down);
+                (kind == damaged_nodes::Kind::Down).then(|| node_down::newer_files(imported));
             found
-                .cautions(caution)
+                .cautions(caution.flatten())
                 .next(ask_for_plan(kind.rule().remedy))
         });
         let conflicts = conflicts(&cluster)

@@ -128,10 +128,10 @@ impl Examined {
     }
 
     #[must_use]
-    pub fn remedy_scripts(&self) -> Vec<String> {
+    pub fn remedy_scripts(&self) -> Vec<&str> {
         self.remedies
             .iter()
-            .map_while(|remedy| remedy.repair.advice.script.clone())
+            .map_while(|remedy| remedy.repair.advice.script.as_deref())
             .collect()
     }
 

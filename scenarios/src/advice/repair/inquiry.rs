@@ -42,15 +42,16 @@ impl Open {
     fn of(imported: &Imported<'_>) -> Self {
         let mut open = Self::default();
         for shard in imported.lost_shards() {
-            open.add_choice(imported, &shard);
+            let choice = shard.choice();
+            let is_open = !matches!(choice, Choice::Keep(_));
+            open.add_choice(imported, shard, choice);
             if imported.is_displaced(shard.master) {
                 let replicas = shard
                     .copies
                     .iter()
                     .filter(|copy| !copy.is_master() && !copy.runs());
                 open.not_to_start.extend(replicas.map(|copy| copy.node));
-            } else if let Some(master) = shard.of_listed_master().filter(|_| shard.kept().is_none())
-            {
+            } else if let Some(master) = shard.of_listed_master().filter(|_| is_open) {
                 if master.is_loading {
                     open.loading_masters.push(master.node);
                 } else if !master.runs() && master.can_serve() {
@@ -61,13 +62,13 @@ impl Open {
         open
     }
 
-    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard) {
+    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard, choice: Choice) {
         let name = |node: usize| imported.any_name(node);
         let unordered = format!(
             "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
             name(shard.master)
         );
-        let why = match shard.choice() {
+        let why = match choice {
             Choice::Keep(kept) => {
                 let start = kept
                     .copy
@@ -171,12 +172,11 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<NextS
 fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
     let state = &imported.state;
     let replicas = |master: usize| state.replicas_of(master).count();
+    let counts: Vec<usize> = state.owners().map(replicas).collect();
     let has_few = |master: &usize| {
-        let richer = state
-            .owners()
-            .filter(|other| replicas(*other) > replicas(*master))
-            .count();
-        richer > 0 && richer >= state.owners().count() / 2
+        let own = replicas(*master);
+        let richer = counts.iter().filter(|count| **count > own).count();
+        richer > 0 && richer >= counts.len() / 2
     };
     let masters = imported.names(
         state

@@ -50,7 +50,7 @@ pub(super) fn repair(
     } else if let unplaced @ [_, ..] = &imported.unplaced_lone()[..] {
         return Some(Err(unplaced.iter().copied().map(why_unplaced).collect()));
     } else {
-        let mut adopted: Vec<(Shard, Kept)> = shards.into_iter().zip(choices?).collect();
+        let mut adopted: Vec<(Shard, Kept)> = shards.iter().cloned().zip(choices?).collect();
         adopted.retain(|(_, kept)| lone_heir(imported, kept).is_some());
         if adopted.is_empty() {
             return None;

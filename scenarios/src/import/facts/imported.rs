@@ -1,12 +1,14 @@
 //! The nodes of a real cluster, with all that the evidence says about each.
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 
 use super::chosen_settings::hostname;
+use super::copies::Shard;
 use super::disagreements::{self, Disagreement};
 use super::names::{self, assign_addresses, names, order};
 use super::real_cluster::RealCluster;
@@ -33,6 +35,7 @@ pub(crate) struct Imported<'a> {
     pub(crate) disagreements: Vec<Disagreement>,
     /// See [`orphans::Families::presumed`].
     pub(crate) presumed: SlotSet,
+    pub(super) lost_shards: OnceLock<Vec<Shard>>,
 }
 
 pub(crate) struct NamedNode {
@@ -115,6 +118,7 @@ impl<'a> Imported<'a> {
             common,
             disagreements,
             presumed: families.presumed,
+            lost_shards: OnceLock::new(),
         })
     }
 

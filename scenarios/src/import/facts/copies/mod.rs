@@ -136,7 +136,11 @@ impl Shard {
 }
 
 impl Imported<'_> {
-    pub(crate) fn lost_shards(&self) -> Vec<Shard> {
+    pub(crate) fn lost_shards(&self) -> &[Shard] {
+        self.lost_shards.get_or_init(|| self.find_lost_shards())
+    }
+
+    fn find_lost_shards(&self) -> Vec<Shard> {
         if self.known.has_only_lone_nodes() {
             let groups = lone_shards::find(self.known).unwrap_or_default();
             return groups

@@ -358,7 +358,8 @@ fn an_old_look_does_not_count_if_no_node_remembers_the_master() {
         let mut material = Material::default();
         material.add("files.txt", &pair().look(M2, &snapshot(9, 'a', 900)).looks);
         let known = material.sort(Some(cluster(&text))).cluster;
-        let shards = Imported::new(&known, &[]).unwrap().lost_shards();
+        let imported = Imported::new(&known, &[]).unwrap();
+        let shards = imported.lost_shards();
         assert_eq!(shards[0].copies[0].seen().is_some(), counts);
     }
 }

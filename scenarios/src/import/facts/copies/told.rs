@@ -43,7 +43,7 @@ impl RealCluster {
         let shards = imported.lost_shards();
         let mut told = Told::default();
         for name in gone {
-            let (_, copy) = find(&imported, &shards, "--gone", name)?;
+            let (_, copy) = find(&imported, shards, "--gone", name)?;
             if copy.runs() || copy.is_loading {
                 return Err(format!("--gone {name}: that node runs"));
             }
@@ -51,7 +51,7 @@ impl RealCluster {
         }
         let mut decided = BTreeSet::new();
         for name in keep {
-            let (master, copy) = find(&imported, &shards, "--keep", name)?;
+            let (master, copy) = find(&imported, shards, "--keep", name)?;
             let id = imported.any_line(copy.node).id;
             if told.is_gone(id) || !copy.can_serve() {
                 return Err(format!("--keep {name}: that node cannot start"));
