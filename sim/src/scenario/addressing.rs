@@ -91,6 +91,13 @@ pub(crate) fn with_bus(client: SocketAddr) -> [SocketAddr; 2] {
     [client, bus]
 }
 
+impl Addressing {
+    /// Whether another node may get the address that one leaves with this change. Those that name their next one mostly swap.
+    pub(crate) const fn reuses_after(&self, change: super::NodeChange) -> bool {
+        self.reuses || change.address_of.is_some()
+    }
+}
+
 impl Scenario {
     /// Lets clients use the own addresses of the nodes. Clients on real sockets must never be sent to invented ones.
     #[doc(hidden)]

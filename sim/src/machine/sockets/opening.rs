@@ -143,10 +143,15 @@ impl<Owner: Copy> Sockets<Owner> {
         SocketId(index, Side::Opener)
     }
 
-    /// A host has a new address, so it no longer answers the SYNs that go to its old one.
-    pub(crate) fn leave_address(&mut self, host: HostNumber) {
+    /// A host has a new address, so it no longer answers the SYNs that go to its old one. Unless another host
+    /// may take that, its old connections get no RST either.
+    pub(crate) fn leave_address(&mut self, host: HostNumber, is_reused: bool) {
         for (_, entry) in &mut self.connections {
             entry.has_old_address |= entry.route.acceptor == host;
+            let is_own = [entry.route.opener, entry.route.acceptor].contains(&host);
+            if let Some(stream) = entry.stream.as_mut().filter(|_| is_own && !is_reused) {
+                stream.tcp.sever();
+            }
         }
     }
 

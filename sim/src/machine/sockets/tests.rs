@@ -149,8 +149,21 @@ fn connect_gives_up_after_its_retries_or_after_the_user_timeout() {
 #[test]
 fn a_syn_to_an_old_address_gets_no_answer() {
     let (mut sockets, client) = connecting(true);
-    sockets.leave_address(1);
+    sockets.leave_address(1, false);
     assert_eq!(breaks(&mut sockets, client), Some((131, TIMED_OUT)));
+}
+
+#[test]
+fn a_connection_to_an_old_address_is_reset_only_if_a_host_has_that() {
+    for is_reused in [true, false] {
+        let (mut sockets, [client, _]) = connected(TcpOptions::default());
+        sockets.lose_power(1, 1_000);
+        sockets.leave_address(1, is_reused);
+        sockets.network.set_powered_off(1, false);
+        sockets.write(client, b"GET", 1_000);
+        let (_, error) = breaks(&mut sockets, client).unwrap();
+        assert_eq!(error == TIMED_OUT, !is_reused);
+    }
 }
 
 #[test]

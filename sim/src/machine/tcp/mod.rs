@@ -92,6 +92,8 @@ pub struct Connection {
     hosts: [HostNumber; 2],
     port: Port,
     ends: [EndState; 2],
+    /// No host has the address of one end any more, so all segments are lost.
+    is_severed: bool,
     /// When a RST arrives at each side. Boxed because nearly no connection has one.
     resets: Option<Box<[u64; 2]>>,
     /// What each side writes.
@@ -134,6 +136,7 @@ impl Connection {
             hosts: [route.opener, route.acceptor],
             port: route.port,
             ends: [EndState::Open; 2],
+            is_severed: false,
             flows: [Flow::new(segment_bytes), Flow::new(segment_bytes)],
             resets: None,
         }
@@ -255,6 +258,11 @@ impl Connection {
         self.flows[side as usize].stop();
         self.forget_reset(side);
         self.update_all_deadlines();
+    }
+
+    /// A host has left its address, and no other has taken it. So nothing can answer with a RST.
+    pub(crate) const fn sever(&mut self) {
+        self.is_severed = true;
     }
 
     /// Processes everything that is due and returns what is new at each side.
@@ -511,6 +519,7 @@ impl Connection {
             network,
             route,
             sender,
+            is_severed: self.is_severed,
         }
     }
 
@@ -542,10 +551,14 @@ struct Path<'a> {
     network: &'a mut Network,
     route: Route,
     sender: Side,
+    is_severed: bool,
 }
 
 impl Path<'_> {
     fn send_segment(&mut self, at_us: u64, bytes: u64, attempt: u8) -> Transit {
+        if self.is_severed {
+            return Transit::Lost;
+        }
         let by_opener = self.sender == Side::Opener;
         (self.network).send_on(at_us, self.route, by_opener, bytes, attempt)
     }
@@ -556,6 +569,9 @@ impl Path<'_> {
     }
 
     fn send_ack(&mut self, at_us: u64) -> Transit {
+        if self.is_severed {
+            return Transit::Lost;
+        }
         let by_opener = self.sender == Side::Acceptor;
         self.network.send_on(at_us, self.route, by_opener, 0, 0)
     }

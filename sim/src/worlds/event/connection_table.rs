@@ -193,11 +193,15 @@ impl ConnectionTable {
         ends
     }
 
-    /// A node has left its address, so it no longer answers the SYNs that go there.
-    pub(super) fn leave_address(&mut self, node: NodeNumber) {
+    /// A node has left its address, so it no longer answers the SYNs that go there. Unless another node may take
+    /// it, its old connections get no RST either.
+    pub(super) fn leave_address(&mut self, node: NodeNumber, is_reused: bool) {
         for (handle, side) in self.ends_on_host(node) {
             if let Some(entry) = self.get_mut(handle).filter(|_| side == Side::Acceptor) {
                 entry.flags.insert(ConnectionFlags::OLD_ADDRESS);
+            }
+            if let Some(connection) = self.established_mut(handle).filter(|_| !is_reused) {
+                connection.sever();
             }
         }
     }

@@ -194,6 +194,10 @@ impl MessageConnection {
         self.tcp.close(side, now_us, network);
     }
 
+    pub(super) const fn sever(&mut self) {
+        self.tcp.sever();
+    }
+
     pub(super) fn lose_power(&mut self, side: Side, now_us: u64, network: &mut Network) {
         self.tcp.lose_power(side, now_us, network);
     }

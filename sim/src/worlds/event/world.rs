@@ -143,7 +143,8 @@ impl World for EventWorld<'_> {
     fn change_node(&mut self, node: NodeNumber, change: NodeChange) {
         self.edit_config(node, &mut |config| change.apply(config));
         if change.new_address {
-            self.simulation.connections.leave_address(node);
+            let is_reused = self.scenario.addressing.reuses_after(change);
+            self.simulation.connections.leave_address(node, is_reused);
         }
         if change.empty_disk {
             self.simulation.disks[usize::from(node)].erase();

@@ -106,7 +106,8 @@ impl World for RealWorld<'_> {
         self.on_host(node, |host, run| {
             change.apply(&mut host.config);
             if change.new_address {
-                run.net.sockets.leave_address(node);
+                let is_reused = run.scenario.addressing.reuses_after(change);
+                run.net.sockets.leave_address(node, is_reused);
             }
             match change.empty_disk {
                 true => host.folder.erase().map_err(folder_error),

@@ -264,7 +264,12 @@ impl World for TurmoilWorld<'_> {
         let mut config = host.config.borrow_mut();
         change.apply(&mut config);
         if change.new_address {
-            self.kernel.borrow_mut().net.sockets.leave_address(node);
+            let is_reused = self.scenario.addressing.reuses_after(change);
+            self.kernel
+                .borrow_mut()
+                .net
+                .sockets
+                .leave_address(node, is_reused);
         }
         if change.empty_disk {
             host.disk.borrow_mut().erase();
