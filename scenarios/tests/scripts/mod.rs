@@ -395,3 +395,14 @@ fn a_second_script_runs_after_the_first() {
     let errors = drill.run().unwrap().summary.runs[0].client_errors.concat();
     assert!(errors.ends_with("false"), "{errors}");
 }
+
+#[test]
+fn a_client_that_reads_from_replicas_finds_them_from_the_start() {
+    let keys = "expect.stale-reads = 'min > 0'\nworkload = { read-from-replicas = true, keys = 'uniform(20)' }";
+    let drill = Drill::parse(keys).unwrap().script(|cluster| {
+        Ok(cluster
+            .step("partition = ['m1', 'r1']\nfor = '3s'")?
+            .wait_for_end()?)
+    });
+    drill.seeds(0..3).run().unwrap().assert_valid();
+}

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use redrill_node::CommandLine;
 use redrill_node::Word;
 
+use super::Director;
 use crate::director::plan::Plan;
 use crate::director::world::World;
 use crate::log::trace::NodeNumber;
@@ -12,6 +13,9 @@ use crate::scenario::Scenario;
 
 /// How long an operator waits for a reply.
 pub(crate) const TIMEOUT_US: u64 = 5_000_000;
+
+/// The default of `repl-ping-replica-period`.
+const FIRST_PING_US: u64 = 10_000_000;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Command {
@@ -157,4 +161,20 @@ fn all_nodes_ready(world: &dyn World, members: &[NodeNumber], must_know_all: boo
         });
         knows_all.is_some_and(|knows_all| knows_all || !must_know_all)
     })
+}
+
+impl Director<'_> {
+    /// A new cluster shows clients no replica until the masters have sent their first ping, and gossip has spread the offsets.
+    /// A client that began before would read only from masters, which it does in no cluster that is in use.
+    pub(super) fn waits_for_listed_replicas(&self, now_us: u64, world: &dyn World) -> bool {
+        let scenario = self.scenario;
+        let may_read =
+            scenario.workload.read_from_replicas || scenario.program_clients().next().is_some();
+        let latest_us = self
+            .healthy_since_us
+            .map(|since_us| since_us + FIRST_PING_US + scenario.config.node_timeout_us());
+        let lists_all =
+            |node: &NodeNumber| world.status(*node, |status| status.lists_replicas()) == Some(true);
+        may_read && Some(now_us) < latest_us && !self.members(world).iter().all(lists_all)
+    }
 }

@@ -414,6 +414,9 @@ impl Director<'_> {
         }
         let pending = pending.or_else(|| Some(self.find_problem(world)?.words(self)));
         if self.is_healthy_long_enough(now_us, pending.is_none()) {
+            if self.waits_for_listed_replicas(now_us, world) {
+                return;
+            }
             self.add_cold_data(world);
             if !self.begin_prelude(now_us) {
                 self.disturb(now_us, world);

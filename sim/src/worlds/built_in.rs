@@ -49,6 +49,17 @@ impl NodeStatus for NodeView<'_> {
         }
     }
 
+    fn lists_replicas(&self) -> bool {
+        NodeView::peers(self).all(|peer| {
+            let offset = if peer.id == self.id() {
+                self.replication_offset()
+            } else {
+                peer.offset
+            };
+            peer.is_master() || offset != 0
+        })
+    }
+
     fn config(&self) -> Option<&Config> {
         Some(NodeView::config(self))
     }

@@ -28,6 +28,11 @@ pub trait NodeStatus {
 
     fn info(&self) -> Info;
 
+    /// Whether it is known that its `CLUSTER SLOTS` has all replicas. That leaves out those with the offset 0.
+    fn lists_replicas(&self) -> bool {
+        false
+    }
+
     /// Its settings now. Without them, the director assumes those of the drill.
     fn config(&self) -> Option<&Config>;
 
