@@ -582,3 +582,16 @@ fn junit_has_a_skipped_case_only_for_commands_that_were_not_checked() {
     );
     assert!(!junit("INCR orders").contains("<skipped"));
 }
+
+#[test]
+fn a_panic_belongs_to_the_client_whose_task_it_was() {
+    let drill = drill("").client("shop", |cluster| count(cluster, 100));
+    let drill = drill.client("broken", |_| async {
+        let _ = tokio::spawn(async { panic!("no stock") }).await;
+    });
+    let errors = run(&drill).0.client_errors;
+    assert!(
+        matches!(&errors[..], [only] if only.starts_with("client broken failed: panic: no stock")),
+        "{errors:?}"
+    );
+}

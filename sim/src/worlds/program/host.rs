@@ -60,6 +60,7 @@ pub(crate) struct ProgramHost {
     requests: RefCell<Option<mpsc::UnboundedSender<Request>>>,
     running: OnceCell<Running>,
     has_ended: Cell<bool>,
+    panics: RefCell<Vec<String>>,
 }
 
 #[derive(Debug)]
@@ -105,12 +106,10 @@ fn current_host() -> Option<Rc<ProgramHost>> {
 /// Records the panics of all tasks that belong to programs, at the end of a run. Tokio catches them, and the program may
 /// never ask for the result of the task.
 pub(crate) fn record_panics(now_us: u64, programs: &[Rc<ProgramHost>]) {
-    // A panic does not say whose task it was, so with several programs the first one gets the blame.
-    let Some(host) = programs.first() else {
-        return;
-    };
-    for panic in panics::seen() {
-        host.record_end(now_us, Some(format!("panic: {panic}")));
+    for host in programs {
+        for panic in host.panics.take() {
+            host.record_end(now_us, Some(format!("panic: {panic}")));
+        }
     }
 }
 
@@ -147,6 +146,7 @@ impl ProgramHost {
                 requests: RefCell::default(),
                 running: OnceCell::new(),
                 has_ended: Cell::new(false),
+                panics: RefCell::default(),
             })
         });
         hosts.collect()
@@ -154,6 +154,13 @@ impl ProgramHost {
 
     pub(super) fn attach(&self, network: Box<dyn ProgramNetwork>, recorder: Rc<RefCell<Recorder>>) {
         let _ = self.running.set(Running { network, recorder });
+    }
+
+    /// Only the tasks of this program run in `work`, so each panic is its own.
+    pub(super) fn watching_panics(&self, work: impl FnOnce()) {
+        panics::watch();
+        work();
+        self.panics.borrow_mut().extend(panics::seen());
     }
 
     pub(super) fn killed(&self) {
@@ -207,7 +214,6 @@ impl ProgramHost {
 
     async fn run_program(self: Rc<Self>, began: Instant) {
         let (program, cluster) = (self.program.clone(), self.cluster.borrow().on_host(began));
-        panics::watch();
         let error = match spawn_local(async move { program.start(cluster).await }).await {
             Ok(Ok(())) => None,
             Ok(Err(error)) => Some(error),

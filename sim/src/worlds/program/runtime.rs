@@ -66,10 +66,12 @@ impl ProgramRuntime {
             self.missed += tick;
         } else if let Some((local, runtime)) = &self.tasks {
             let missed = std::mem::take(&mut self.missed);
-            if !missed.is_zero() {
-                runtime.block_on(tokio::time::advance(missed));
-            }
-            local.block_on(runtime, async { tokio::time::sleep(tick).await });
+            self.host.watching_panics(|| {
+                if !missed.is_zero() {
+                    runtime.block_on(tokio::time::advance(missed));
+                }
+                local.block_on(runtime, async { tokio::time::sleep(tick).await });
+            });
         }
     }
 
@@ -78,7 +80,7 @@ impl ProgramRuntime {
         if let Some((local, runtime)) = self.tasks.take() {
             // What the program drops may spawn a task.
             let _context = runtime.enter();
-            drop(local);
+            self.host.watching_panics(|| drop(local));
         }
         (self.is_paused, self.missed) = (false, Duration::ZERO);
     }
