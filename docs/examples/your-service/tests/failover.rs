@@ -169,3 +169,19 @@ fn a_client_knows_the_time_of_the_nodes() -> Result<(), Box<dyn Error>> {
     drill.run()?.assert_valid();
     Ok(())
 }
+
+#[test]
+fn the_client_follows_announced_host_names() {
+    let text = "duration = '1s'\n[config]\ncluster-announce-hostname = '{node}.redis.example'\n\
+                cluster-preferred-endpoint-type = 'hostname'";
+    let drill = redrill::Drill::parse(text)
+        .unwrap()
+        .client("shop", |cluster| async move {
+            let mut redis = cluster.redis_client().await?;
+            redis::cmd("INCR")
+                .arg("orders")
+                .exec_async(&mut redis)
+                .await
+        });
+    drill.run().unwrap().assert_valid();
+}

@@ -111,8 +111,8 @@ macro_rules! adapter {
                 let why = "simulated nodes have no TLS and no Unix sockets";
                 return Err(RedisError::from((ErrorKind::InvalidClientConfig, why)));
             };
-            let ip = host.parse().map_err(|_| {
-                let why = "simulated nodes are found by their IP address";
+            let ip = program::resolve(host).ok_or_else(|| {
+                let why = "no simulated node has this host name";
                 RedisError::from((ErrorKind::InvalidClientConfig, why, host.clone()))
             })?;
             Ok(program::connect(std::net::SocketAddr::new(ip, *port)).await?)

@@ -5,7 +5,7 @@
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt::Debug;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::rc::Rc;
 use std::time::Duration;
@@ -93,6 +93,14 @@ pub async fn connect(to: SocketAddr) -> io::Result<ClientStream> {
     answer
         .await
         .unwrap_or_else(|_| Err(io::ErrorKind::ConnectionAborted.into()))
+}
+
+/// Looks a name up in the simulated DNS, on behalf of the program whose task calls it.
+#[must_use]
+pub fn resolve(name: &str) -> Option<IpAddr> {
+    name.parse()
+        .ok()
+        .or_else(|| current_host()?.addresses.resolve(name))
 }
 
 fn current_host() -> Option<Rc<ProgramHost>> {

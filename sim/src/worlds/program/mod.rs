@@ -24,7 +24,7 @@ use std::time::{Duration, SystemTime};
 use tokio::time::Instant;
 
 pub use client_stream::{ClientStream, Replies};
-pub use host::connect;
+pub use host::{connect, resolve};
 
 /// What a program returns: an error fails the run.
 pub type ProgramFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;
