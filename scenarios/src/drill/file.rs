@@ -6,7 +6,7 @@ use redrill_sim::limits::NAME_BYTES;
 
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
-use super::{Nodes, ParsedDrill, parse_for, read_text};
+use super::{Given, Nodes, ParsedDrill, parse_for, read_text};
 use crate::drill::library::{LibraryDrill, with_numbered_steps};
 
 /// The text of a drill, and what it is called.
@@ -17,6 +17,8 @@ pub(crate) struct DrillFile {
     /// The name of the drill if its text has none.
     pub(crate) default_name: String,
     pub(crate) text: String,
+    /// See [`Given::is_one_step`].
+    pub(crate) is_one_step: bool,
     warning: Option<Diagnostic>,
 }
 
@@ -31,6 +33,7 @@ impl DrillFile {
             shown: shown.to_owned(),
             default_name: default_name[..length].to_owned(),
             text,
+            is_one_step: false,
             warning: None,
         }
     }
@@ -89,7 +92,11 @@ impl DrillFile {
     ) -> Result<ParsedDrill, InvalidDrill> {
         let parse = |text| {
             parse_for(
-                (nodes, commands),
+                Given {
+                    nodes,
+                    commands,
+                    is_one_step: self.is_one_step,
+                },
                 (&self.shown, &self.default_name),
                 text,
                 overrides,

@@ -149,12 +149,27 @@ pub fn parse(
     text: &str,
     overrides: &[String],
 ) -> Result<ParsedDrill, InvalidDrill> {
-    parse_for((Nodes::BuiltIn, 0), (shown, default_name), text, overrides)
+    let given = Given {
+        nodes: Nodes::BuiltIn,
+        commands: 0,
+        is_one_step: false,
+    };
+    parse_for(given, (shown, default_name), text, overrides)
 }
 
-/// `given` are the nodes that will run it, and the number of commands for programs.
+/// What the caller knows about a text.
+#[derive(Clone, Copy)]
+struct Given {
+    /// Those that will run it.
+    nodes: Nodes,
+    /// The number of commands for programs.
+    commands: usize,
+    /// It only carries a step for a steered run, so its own duration means nothing.
+    is_one_step: bool,
+}
+
 fn parse_for(
-    given: (Nodes, usize),
+    given: Given,
     (shown, default_name): (&str, &str),
     text: &str,
     overrides: &[String],

@@ -77,7 +77,8 @@ impl StepReader {
         };
         let cluster = &self.cluster;
         let drill = format!("{cluster}\n[[step]]\n{at_once}\n{text}\n{open_end}");
-        let file = DrillFile::new("step", "step", drill);
+        let mut file = DrillFile::new("step", "step", drill);
+        file.is_one_step = true;
         let scenario = self.servers.parse(&file, &[])?.scenario;
         let mut steps = scenario.steps.iter().filter(|step| is_written(step));
         let (Some(step), None) = (steps.next(), steps.next()) else {

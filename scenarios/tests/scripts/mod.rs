@@ -1,5 +1,6 @@
 //! A script steers a run: what it sees, what it may do, and what happens if it fails.
 
+mod any_cluster;
 mod failures;
 mod same_events;
 

@@ -29,7 +29,6 @@ pub use self::cluster::even_slots;
 pub(crate) use self::recording::ENDLESS_RECORDING_US;
 pub(super) use self::sizes::has_long_lists;
 use self::steps::SpannedStep;
-use super::Nodes;
 use super::diagnostic::{Diagnostics, Draft};
 use super::directives::{self, Directives};
 use super::expectations;
@@ -41,6 +40,7 @@ use super::suggest::did_you_mean;
 use super::tree::{Table, Value};
 use super::units::{MAX_DURATION_US, SECOND_US, duration_text};
 use super::weather_traces::WeatherTraces;
+use super::{Given, Nodes};
 
 /// Version of the drill language.
 const SCHEMA: u64 = 1;
@@ -160,12 +160,12 @@ pub(super) fn layout(drill: &Table, sources: &Sources) -> Option<Cluster> {
 pub(super) fn scenario(
     drill: &schema::Drill,
     default_name: &str,
-    (nodes, commands): (Nodes, usize),
+    given: Given,
     traces: WeatherTraces,
     sources: &Sources,
     diagnostics: &mut Diagnostics,
 ) -> Checked {
-    let mut checker = Checker::new(nodes, sources, diagnostics);
+    let mut checker = Checker::new(given.nodes, sources, diagnostics);
     check_schema(drill, &mut checker);
     let engine = engine(drill, &mut checker);
     let mut cluster = cluster::cluster(drill.cluster.as_ref(), &mut checker);
@@ -179,7 +179,7 @@ pub(super) fn scenario(
     let written = drill.programs.as_ref().map_or(&[][..], |it| &it.value);
     programs::add(
         written,
-        commands,
+        given.commands,
         &cluster,
         &mut workload.clients,
         &mut checker,
@@ -260,7 +260,7 @@ pub(super) fn scenario(
     causes.add_to(&mut scenario.steps);
     next_start.add_steps(&mut scenario);
     report_newer_values(drill, &scenario.engines(), &mut checker);
-    if !checker.diagnostics.any() {
+    if !checker.diagnostics.any() && !given.is_one_step {
         checker.check_operations(drill, &scenario);
         report_limits(drill, &scenario, &mut checker);
     }

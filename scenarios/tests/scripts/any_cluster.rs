@@ -1,0 +1,45 @@
+//! The usual script passes with any cluster and workload. Those of `same_events` go on after errors, and so miss a refusal.
+
+use proptest::prelude::*;
+use proptest::sample::select;
+use redrill::Drill;
+
+const CLUSTERS: &[&str] = &[
+    "",
+    "cluster.zones = ['a', 'b', 'c']",
+    "cluster = { masters = 5, replicas-per-master = 2, zones = ['a', 'b'] }",
+    "cluster.formation = 'meet'",
+];
+
+const WORKLOADS: &[&str] = &[
+    "",
+    "",
+    "workload.clients = []",
+    "workload.clients = { count = 3, rate = '300/s' }",
+    "workload = { read-from-replicas = true, keys = 'uniform(20)' }",
+];
+
+const SETTINGS: &[&str] = &[
+    "",
+    "config.cluster-node-timeout = 2000",
+    "engine = 'valkey-9.0'",
+];
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_master_fails_is_replaced_and_returns(
+        keys in [select(CLUSTERS), select(WORKLOADS), select(SETTINGS)],
+        fault in select(&["crash", "cut", "stall"][..]),
+        seed in 0..1000_u64,
+    ) {
+        let drill = Drill::parse(&keys.join("\n"))?.script(move |cluster| {
+            let step = cluster.step(format!("{fault} = 'm1'"))?;
+            cluster.wait_for_failover()?;
+            step.heal()?;
+            Ok(cluster.wait_until_healthy()?)
+        });
+        drill.seed(seed).run()?.assert_valid();
+    }
+}
