@@ -277,17 +277,18 @@ impl Writer<'_> {
 
     fn move_slot(&mut self, moment: &Moment, from: Value) {
         let other_slot = self.slot_of_other_master(moment.slot);
-        self.steps.extend(
-            open_slot::steps(moment, other_slot, self.scenario)
-                .into_iter()
-                .flatten(),
-        );
+        let mut moment = moment.clone();
+        if let Some(opening) = open_slot::steps(&moment, other_slot, self.scenario) {
+            self.steps.extend(opening);
+            // With `TRYAGAIN`, the open slot can keep the program from ever sending the command.
+            moment.after = None;
+        }
         let moved = table([
             ("slots", moment.slot.to_string().into()),
             ("from", from),
             ("to", format!("master-of:slot:{other_slot}").into()),
         ]);
-        self.step(moment, 0, table([("move-slots", moved.into())]), None);
+        self.step(&moment, 0, table([("move-slots", moved.into())]), None);
     }
 
     const fn failover_ms(&self) -> u64 {
