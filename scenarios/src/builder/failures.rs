@@ -140,10 +140,7 @@ impl Drill {
         let drill = kept.steered_drill.clone().unwrap_or_else(|| {
             let mut keys = self.keys_with_clients();
             replace_passwords(&mut keys);
-            format!(
-                "# Run this drill with --seed {}.\n\n{keys}",
-                kept.summary.seed
-            )
+            format!("# {}\n\n{keys}", self.servers.how_to_run(kept.summary.seed))
         });
         let digest = xxh3_64(report.as_bytes()) ^ xxh3_64(drill.as_bytes());
         let name = format!(

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use redrill_node::Engine;
+use redrill_reports::summary::command_line;
 use redrill_sim::scenario::servers::{Launch, Module, Server, Servers};
 use redrill_sim::{WorldKind, find_client, find_module, find_server, ignored_settings};
 
@@ -132,6 +133,15 @@ impl RealServers {
     #[must_use]
     pub fn arguments(&self) -> &[String] {
         &self.arguments
+    }
+
+    /// For the first line of a saved drill, which cannot name servers by a key.
+    pub(crate) fn how_to_run(&self, seed: u64) -> String {
+        let options = [&["--seed".to_owned(), seed.to_string()], self.arguments()].concat();
+        format!(
+            "Run this drill with {}.",
+            command_line(&options).replace(char::is_control, " ")
+        )
     }
 
     /// Whether it has more than clients.

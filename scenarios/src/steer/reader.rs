@@ -25,7 +25,7 @@ pub struct LiveStep {
 
 #[derive(Debug)]
 pub(crate) struct StepReader {
-    servers: RealServers,
+    pub(super) servers: RealServers,
     /// What selectors refer to: the drill without its faults.
     cluster: String,
     /// The seeds of a script have mostly the same steps, and reading one takes as long as simulating a second.

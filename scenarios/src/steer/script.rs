@@ -237,15 +237,12 @@ pub(super) struct Steered<'a> {
 pub(super) struct Ending {
     keys: Table,
     duration_us: u64,
-    seed: u64,
+    how_to_run: String,
 }
 
 impl Ending {
     fn text(&self, keys: Table) -> String {
-        format!(
-            "# What a script has done. Run this drill with --seed {}.\n\n{keys}",
-            self.seed
-        )
+        format!("# What a script has done. {}\n\n{keys}", self.how_to_run)
     }
 
     pub(super) fn text_to_save(&self) -> String {
@@ -380,7 +377,7 @@ impl Steered<'_> {
         Ending {
             keys: transcript.drill(duration_us),
             duration_us,
-            seed: self.seed,
+            how_to_run: self.drill.reader.servers.how_to_run(self.seed),
         }
     }
 

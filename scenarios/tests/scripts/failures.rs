@@ -178,3 +178,14 @@ fn drills_run_in_a_parallel_iterator() {
     let passes = |seed| drill.clone().seed(seed).jobs(1).run().unwrap().passed();
     assert!(pool.install(|| (0..1000).into_par_iter().all(passes)));
 }
+
+#[test]
+fn the_saved_drill_names_its_server() {
+    let drill = super::drill("")
+        .server("redis-server")
+        .unwrap()
+        .script(|_| Err("too slow".into()));
+    let report = drill.seed(3).run().unwrap().report.unwrap();
+    let text = std::fs::read_to_string(report.with_file_name("drill.toml")).unwrap();
+    assert!(text.contains("--seed 3 --server redis-server."), "{text}");
+}
