@@ -64,7 +64,7 @@ pub fn check_version(file: &Value, known: u32) -> Result<(), BadResults> {
 /// # Errors
 /// [`BadResults`] if it is something else.
 pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
-    check_version(&sweep, sweep::SCHEMA_VERSION_OF_LATER_GOALS)?;
+    check_version(&sweep, sweep::SCHEMA_VERSION_OF_REPEATED_WRITES)?;
     let configurations = sweep
         .get_mut("configurations")
         .and_then(Value::as_array_mut);
@@ -114,7 +114,7 @@ pub fn tuning(file: Value) -> Result<tuning::TuningData, BadResults> {
 /// # Errors
 /// [`BadResults`] if it is something else.
 pub fn summary(mut summary: Value) -> Result<Summary, BadResults> {
-    check_version(&summary, summary::SCHEMA_VERSION_OF_LATER_LIMITS)?;
+    check_version(&summary, summary::SCHEMA_VERSION_OF_SUBJECTS)?;
     let runs = summary.get_mut("runs").and_then(Value::as_array_mut);
     for run in runs.into_iter().flatten() {
         update_run(run).map_err(BadResults::Malformed)?;

@@ -92,7 +92,12 @@ impl Summary {
             .filter_map(EvaluatedExpectation::released)
             .collect();
         all.retain(|limit| limit.measure.released().is_none());
-        if !all.is_empty() {
+        if all
+            .iter()
+            .any(|limit| limit.measure == AnyMeasure::RepeatedWrites)
+        {
+            self.schema_version = summary::SCHEMA_VERSION_OF_SUBJECTS;
+        } else if !all.is_empty() {
             self.schema_version = summary::SCHEMA_VERSION_OF_LATER_LIMITS;
         }
         let later: Arc<[_]> = all.into();
@@ -124,7 +129,12 @@ impl SweepData {
     pub fn with_goals(mut self, mut all: Vec<Goal<AnyMeasure>>) -> Self {
         self.goals = all.iter().filter_map(Goal::released).collect();
         all.retain(|goal| goal.measure.released().is_none());
-        if !all.is_empty() {
+        if all
+            .iter()
+            .any(|goal| goal.measure == AnyMeasure::RepeatedWrites)
+        {
+            self.schema_version = sweep::SCHEMA_VERSION_OF_REPEATED_WRITES;
+        } else if !all.is_empty() {
             self.schema_version = sweep::SCHEMA_VERSION_OF_LATER_GOALS;
         }
         let later: Arc<[_]> = all.into();

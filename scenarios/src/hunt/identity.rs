@@ -152,6 +152,7 @@ impl Identity {
             | ProblemKind::NeverWorked
             | ProblemKind::Stopped
             | ProblemKind::GaveUp
+            | ProblemKind::Repeated
             | ProblemKind::Idle => String::new(),
         };
         Self::Program {

@@ -22,6 +22,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ),
     ("program", "needs a process of the user; tests/programs"),
     ("programs", "selects such processes"),
+    ("expect.repeated-writes", "counts only their writes"),
     ("operations", "changes only printed commands"),
     (
         "supervisor.not-simulated",

@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::reads::Read;
 use super::supervised::Supervised;
 use super::trace::{
-    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUPERVISORS,
-    VERSION_WITHOUT_PROGRAMS,
+    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUBJECTS,
+    VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
 };
 use crate::scenario::{AnyMeasure, Expectation};
 
@@ -31,6 +31,9 @@ impl HiddenEvent {
     pub(crate) const fn schema_version(&self) -> u32 {
         match self {
             Self::Supervised(_) => VERSION_WITH_SUPERVISORS,
+            Self::Limit(limit) if matches!(limit.measure, AnyMeasure::RepeatedWrites) => {
+                VERSION_WITH_SUBJECTS
+            }
             Self::Limit(_) | Self::EndsByItself { .. } | Self::DatabasesDiffer { .. } => {
                 VERSION_WITH_LATER_LIMITS
             }

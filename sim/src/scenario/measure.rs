@@ -88,6 +88,7 @@ measures! {
     DualMasterTime "dual-master-time" Time per Run: "longest time in which two masters acknowledged writes to one slot";
     BusBandwidth "bus-bandwidth" ByteRate per Run: "what a node sends on the cluster bus; mean over nodes";
     StaleReads "stale-reads" Number per Run: "reads that returned an older value than an acknowledged write";
+    RepeatedWrites "repeated-writes" Number per Run: "writes of your programs that a retry has applied twice";
 }
 
 /// What a measure yields one value for.

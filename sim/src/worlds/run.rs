@@ -10,7 +10,7 @@ use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
 use crate::log::trace::{
-    ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, Trace,
+    ClientInfo, Event, Evidence, Header, Phase, Record, SIMULATION, Trace,
     VERSION_WITH_LATER_LIMITS, VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS,
     VERSION_WITHOUT_PROGRAMS,
 };
@@ -367,7 +367,7 @@ fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> 
     let is_defect = |record: &Record| matches!(record.event, Event::Defect(_));
     let has_defect = world == WorldKind::Real && records.iter().any(is_defect);
     let of_scenario = if (0..scenario.steps.len()).any(|step| scenario.accepts_any_outcome(step)) {
-        SCHEMA_VERSION
+        VERSION_WITH_LATER_LIMITS
     } else if has_defect || scenario.program_clients().next().is_some() {
         VERSION_WITH_PROGRAMS
     } else if scenario.deployment.supervisors.is_empty() {

@@ -62,6 +62,9 @@ pub const SCHEMA_VERSION_OF_OMISSIONS: u32 = 3;
 /// The version in which `goals` may name a measure that is newer than release 0.5.
 pub const SCHEMA_VERSION_OF_LATER_GOALS: u32 = 4;
 
+/// The version in which they may name `repeated-writes`.
+pub(crate) const SCHEMA_VERSION_OF_REPEATED_WRITES: u32 = 5;
+
 /// The setting that trades fast failovers for false ones.
 #[doc(hidden)]
 pub const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
@@ -86,7 +89,7 @@ pub struct Sweep {
 /// The configurations and their runs.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 pub struct SweepData {
-    /// From [`SCHEMA_VERSION`] to [`SCHEMA_VERSION_OF_LATER_GOALS`].
+    /// [`SCHEMA_VERSION`], or a later one if its content needs that.
     pub schema_version: u32,
     /// Identifies the file as a sweep.
     pub kind: Kind,

@@ -138,6 +138,7 @@ impl Definition {
                 Later(|later| Some(later.stale_reads? as f64)),
             )
             .headline(Headline::IfAboveZero),
+            AnyMeasure::RepeatedWrites => new(&[Operations], Run(repeated_writes)).not_compared(),
             // The list is in another crate. `cargo lint` names a measure that would come here.
             _ => unreachable!("{} has no definition", measure.name()),
         }
@@ -332,4 +333,14 @@ fn mistake_times(run: &Measures, _: Scope) -> Vec<Value> {
     let ended = run.mistakes.lengths_ms.iter().copied().map(Value::exact);
     let open = run.mistakes.open_ms.iter().copied().map(Value::at_least);
     ended.chain(open).collect()
+}
+
+/// A run without programs has no value.
+fn repeated_writes(run: &Measures) -> Option<f64> {
+    run.programs.first()?;
+    let each = run
+        .programs
+        .iter()
+        .map(|program| Some(program.repeated_writes.as_ref()?.certain as f64));
+    each.sum()
 }

@@ -33,7 +33,7 @@ mod unprotected;
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::{AnyMeasure, Measure};
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use serde::{Deserialize, Serialize};
 
@@ -225,6 +225,8 @@ impl Measures {
         ];
         let by_cause = findings.ledger.by_cause().into_iter();
         let programs = programs::all(trace, findings, times, is_down);
+        let doubt = programs::doubt_of_repeats(trace, &programs);
+        lower_bounds.extend(doubt.map(|why| (AnyMeasure::RepeatedWrites, why)));
         let mut measures = Self {
             observed_ms: ms(load_end_us.saturating_sub(times.formed_us)),
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),

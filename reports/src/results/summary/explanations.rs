@@ -16,6 +16,7 @@ const MAX_EXPLANATIONS: usize = 5;
 enum Topic {
     Broken(Invariant),
     Program,
+    RepeatedWrites,
     LostShards,
     NotRecovered,
     LostClients,
@@ -130,6 +131,10 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
             ..Topic::Program.line(summary.client_errors.len() as u64, text)
         });
     }
+    lines.extend(run.programs.iter().filter_map(|program| {
+        let repeated = program.repeated_writes.as_ref()?;
+        Some(Topic::RepeatedWrites.line(repeated.weight(), repeated.explanation.clone()?))
+    }));
     lines.extend(
         run.lost_shards_text()
             .map(|text| Topic::LostShards.line(0, text)),

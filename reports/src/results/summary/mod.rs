@@ -45,10 +45,13 @@ pub const SCHEMA_VERSION: u32 = 2;
 /// The version in which `expectations` may name a measure that is newer than release 0.5.
 pub const SCHEMA_VERSION_OF_LATER_LIMITS: u32 = 3;
 
+/// The version in which they may name `repeated-writes`, a client or a shard.
+pub(crate) const SCHEMA_VERSION_OF_SUBJECTS: u32 = 4;
+
 /// The summary of all runs of a drill. `saved::summary` reads the JSON of any release.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 pub struct Summary {
-    /// [`SCHEMA_VERSION`] or [`SCHEMA_VERSION_OF_LATER_LIMITS`].
+    /// [`SCHEMA_VERSION`], or a later one if its limits need that.
     pub schema_version: u32,
     /// Name of the drill.
     pub drill: String,

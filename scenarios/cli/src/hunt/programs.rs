@@ -134,7 +134,7 @@ fn write_report(
     let runs = runs.map_err(|it| it.to_string())?;
     written.into_inner().unwrap_or(Ok(()))?;
     let mut lines = format!("report  {}\n", folder.join("report.html").display());
-    if runs.iter().all(|it| it.client_errors.is_empty()) {
+    if runs.iter().all(|run| hunt.failures(case, run).is_empty()) {
         let doubt = "The drill passed when it ran again, so the program depends on something outside of the simulation, such \
                      as files.";
         let _ = writeln!(lines, "{}", wrapped(doubt, TERMINAL_WIDTH));

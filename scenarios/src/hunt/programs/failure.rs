@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::path::Path;
 
+use redrill_reports::expectations::{ExpectationOutcome, evaluate_all};
 use redrill_reports::measures::programs::{ProblemKind, ProgramResult};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
@@ -42,13 +43,15 @@ pub struct ProgramFailure {
 
 impl ProgramHunt {
     /// One for each program that has failed in this run of the case, in the order in which they failed.
-    pub(super) fn failures(&self, case: &Case, run: &RunSummary) -> Vec<ProgramFailure> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn failures(&self, case: &Case, run: &RunSummary) -> Vec<ProgramFailure> {
         let mut programs: Vec<&ProgramResult> = programs_of(run).collect();
         programs.sort_by_key(|program| program.rank());
         let drill = LazyCell::new(|| self.drill_of(case, Path::new("drill.toml")).ok());
         let failed = programs
             .into_iter()
-            .filter(|program| !program.failures.is_empty());
+            .filter(|program| !program.failures.is_empty() || program.repetition().is_some());
         let failure = |program| Self::failure(case, drill.as_ref()?.scenario(), run, program);
         failed.filter_map(failure).collect()
     }
@@ -59,10 +62,14 @@ impl ProgramHunt {
         run: &RunSummary,
         program: &ProgramResult,
     ) -> Option<ProgramFailure> {
-        let problem = program
+        let own = program
             .problems
             .first()
-            .filter(|problem| problem.kind.is_failure())?;
+            .filter(|problem| problem.kind.is_failure());
+        let repetition = program
+            .repetition_as_problem()
+            .filter(|_| !meets_limits(scenario, run));
+        let problem = own.or(repetition.as_ref())?;
         let (nodes, clients) = (
             scenario.cluster.nodes.iter(),
             scenario.workload.clients.iter(),
@@ -88,7 +95,10 @@ impl ProgramHunt {
             fault: None,
             output: problem.output.clone(),
             steps: steps.chain(weather).collect(),
-            notes: programs.flat_map(|it| it.notes.clone()).collect(),
+            notes: programs
+                .flat_map(|program| program.repetition().into_iter().chain(&program.notes))
+                .cloned()
+                .collect(),
             kind: problem.kind,
             failovers: failovers
                 .map(|failover| format!("{} replaced {}", failover.promoted, failover.node))
@@ -126,6 +136,15 @@ impl ProgramHunt {
         });
         best.shrunk.tried = tried;
     }
+}
+
+/// A write that was possibly repeated leaves a limit undecided. That fails a test too.
+fn meets_limits(scenario: &Scenario, run: &RunSummary) -> bool {
+    let measures: Vec<_> = run.measures.iter().collect();
+    let results = evaluate_all(&scenario.all_expectations(), &measures);
+    results
+        .iter()
+        .all(|result| result.outcome == ExpectationOutcome::Met)
 }
 
 impl ProgramFailure {

@@ -13,6 +13,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{Aimed, ProgramFailure, TriedFaults, TriedPairs};
 use crate::hunt::alarm::pattern;
+use crate::hunt::identity::name_of;
 use crate::hunt::{Case, Group, Hunted, Reason, Tolerated};
 
 /// The result of [`Drill::hunt`](crate::Drill::hunt).
@@ -36,11 +37,19 @@ pub struct ProgramHunted {
     pub(super) unjudged: Option<Problem>,
     /// What the runs cannot show about the programs.
     pub(super) not_checked: Vec<String>,
+    /// The clearest case of each program whose retries have applied writes twice.
+    repetitions: BTreeMap<String, Repetition>,
     /// The commands of each program that succeeded in the run without faults.
     pub(super) succeeded: Vec<(String, u64)>,
     pub(super) passed_regressions: u64,
     /// Why the other regressions show nothing.
     pub(super) not_repeated: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+struct Repetition {
+    is_certain: bool,
+    words: String,
 }
 
 impl ProgramHunted {
@@ -63,6 +72,7 @@ impl ProgramHunted {
         let problem = run.and_then(super::problem_of);
         if let Some(run) = run.filter(|_| problem.is_none()) {
             self.add_not_checked(run);
+            self.add_repetitions(aimed, run);
         }
         let reason = doubt.map(|words| Reason {
             pattern: pattern(problem.map_or(&words, |problem| &problem.words), None),
@@ -86,6 +96,41 @@ impl ProgramHunted {
         {
             self.inconclusive.insert(number, aimed.case.clone());
         }
+    }
+
+    fn add_repetitions(&mut self, aimed: &Aimed, run: &RunSummary) {
+        for program in super::programs_of(run) {
+            let Some(explanation) = program.repetition() else {
+                continue;
+            };
+            let is_certain = program
+                .repeated_writes
+                .iter()
+                .any(|writes| writes.certain > 0);
+            if self
+                .repetitions
+                .get(&program.name)
+                .is_none_or(|known| is_certain && !known.is_certain)
+            {
+                let faults: Vec<String> = aimed.tactics.iter().map(name_of).collect();
+                let words = format!(
+                    "With {} (drill {}), {explanation} To fail on that, set expect.repeated-writes to \"count == 0\".",
+                    list(&faults),
+                    aimed.number
+                );
+                self.repetitions
+                    .insert(program.name.clone(), Repetition { is_certain, words });
+            }
+        }
+    }
+
+    /// A failure shows those of its own run.
+    pub(super) fn repetitions(&self) -> impl Iterator<Item = String> {
+        let shown = self
+            .repetitions
+            .values()
+            .filter(|_| self.failures.is_empty());
+        shown.map(|repetition| repetition.words.clone())
     }
 
     pub(super) fn add_not_checked(&mut self, run: &RunSummary) {
@@ -197,7 +242,10 @@ impl ProgramHunted {
     /// What the reader of a merged result must know too.
     pub(in crate::hunt) fn caveats(&self) -> Vec<String> {
         let of_runs = self.work().into_iter().chain(self.not_checked.clone());
-        of_runs.chain(self.skipped()).collect()
+        self.repetitions()
+            .chain(of_runs)
+            .chain(self.skipped())
+            .collect()
     }
 
     /// If no program has failed.
@@ -228,6 +276,7 @@ impl ProgramHunted {
         if self.tolerated.is_empty() {
             text += &line("None exited with an error, and no command was seen to stop for good.");
         }
+        text.extend(self.repetitions().map(|words| line(&words)));
         text.extend(self.work().as_deref().map(line));
         text.extend(self.not_checked.iter().map(|note| line(note)));
         text

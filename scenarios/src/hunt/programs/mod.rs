@@ -20,7 +20,7 @@ use std::sync::OnceLock;
 
 use redrill_reports::measures::programs::{Problem, ProgramResult, worst};
 use redrill_reports::summary::{Issue, RunSummary};
-use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::{AnyMeasure, Scenario};
 use redrill_sim::trace::Trace;
 use toml::{Table, Value};
 
@@ -75,8 +75,10 @@ impl ProgramHunt {
     #[must_use]
     pub fn new(drill: Drill) -> Self {
         let (mut base, scenario) = (drill.keys(), drill.scenario());
-        // Limits that fit the steps of the drill do not fit other faults.
+        // The other limits fit only the steps of the drill.
+        let limits = base.get("expect").and_then(limits_of_repeats);
         base.retain(|key, _| !["expect", "question", "sweep"].contains(&key));
+        base.extend(limits.map(|limits| ("expect".to_owned(), limits)));
         replace_passwords(&mut base);
         let without_clients = table([("clients", Value::Array(Vec::new()))]);
         base.entry("workload").or_insert(without_clients.into());
@@ -168,6 +170,16 @@ impl ProgramHunt {
             kind,
         }
     }
+}
+
+/// That part of `[expect]`, or of a table in it.
+fn limits_of_repeats(limits: &Value) -> Option<Value> {
+    let kept = limits.as_table()?.iter().filter_map(|(key, value)| {
+        let own = (key == AnyMeasure::RepeatedWrites.name()).then(|| value.clone());
+        Some((key.clone(), own.or_else(|| limits_of_repeats(value))?))
+    });
+    let kept: Table = kept.collect();
+    (!kept.is_empty()).then(|| kept.into())
 }
 
 /// Steps can name only the programs that the drill lists.

@@ -172,7 +172,7 @@ impl Data {
 }
 
 /// The master whose writes a replica gets, perhaps by way of another replica; `None` for a master.
-fn source_of_data(cluster: &ClusterModel<'_>, node: NodeNumber) -> Option<NodeNumber> {
+pub(super) fn source_of_data(cluster: &ClusterModel<'_>, node: NodeNumber) -> Option<NodeNumber> {
     const LONGEST_CHAIN: usize = 8;
     let master_of = |node: &NodeNumber| cluster.node(*node)?.replica_of;
     let chain = std::iter::successors(master_of(&node), master_of);

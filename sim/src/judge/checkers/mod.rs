@@ -31,6 +31,7 @@ mod crashes;
 mod current_epochs;
 mod data;
 mod defects;
+pub(super) mod descent;
 mod dual_masters;
 mod duties;
 mod election_delays;

@@ -1,6 +1,7 @@
 //! How each program of the user has done.
 
 mod problem;
+mod repeated;
 mod verdict;
 
 use std::cell::LazyCell;
@@ -9,10 +10,11 @@ use std::collections::BTreeSet;
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
-use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Trace};
+use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
 use serde::{Deserialize, Serialize};
 
 pub use self::problem::{Problem, ProblemKind};
+pub use self::repeated::RepeatedWrites;
 use self::verdict::Surroundings;
 use super::{RunTimes, ms};
 use crate::text::{counted, grouped, rough_time};
@@ -33,6 +35,9 @@ pub struct ProgramResult {
     pub failing_ms: f64,
     /// Its writes that a node executed, although the program got no reply.
     pub executed_unanswered: u64,
+    /// Results up to version 0.7 lack them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub repeated_writes: Option<RepeatedWrites>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub failures: Vec<String>,
     /// Why the run does not show whether it survives.
@@ -170,6 +175,20 @@ pub(super) fn all(
     results.collect()
 }
 
+/// Why the programs may have repeated more writes than we have counted.
+pub(super) fn doubt_of_repeats(trace: &Trace, programs: &[ProgramResult]) -> Option<String> {
+    let counts = programs.iter().flat_map(|program| &program.repeated_writes);
+    let possible: u64 = counts.map(|count| count.possible).sum();
+    if possible > 0 {
+        return Some(format!(
+            "retries possibly applied {} twice",
+            counted(possible, "write")
+        ));
+    }
+    let is_unread = !programs.is_empty() && !trace.header.has(Evidence::ClientWrites);
+    is_unread.then(|| Evidence::not_shown(&[Evidence::ClientWrites]))
+}
+
 struct Program<'a> {
     trace: &'a Trace,
     times: &'a RunTimes,
@@ -216,6 +235,7 @@ impl Program<'_> {
             not_checked,
             unchecked_commands,
             cut_short,
+            repeated_writes: Some(self.repeated_writes()),
             ..self.counts()
         })
     }

@@ -36,6 +36,8 @@ pub enum ProblemKind {
     GaveUp,
     /// It sent no command, or it is a test suite that did not get to its end.
     Idle,
+    /// Only in a hunt: its retries miss the limit for repeated writes.
+    Repeated,
 }
 
 impl ProblemKind {
@@ -43,7 +45,7 @@ impl ProblemKind {
     #[must_use]
     pub const fn is_failure(self) -> bool {
         match self {
-            Self::Error | Self::Hung | Self::NeverWorked | Self::Stopped => true,
+            Self::Error | Self::Hung | Self::NeverWorked | Self::Stopped | Self::Repeated => true,
             Self::GaveUp | Self::Idle => false,
         }
     }
