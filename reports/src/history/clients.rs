@@ -1,6 +1,6 @@
 //! What clients saw: times without a successful operation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Routes};
@@ -27,6 +27,8 @@ pub(crate) struct Clients {
     /// because they may have tried to connect.
     programs: Vec<ClientNumber>,
     routes: Routes,
+    /// When commands such as `BLPOP` have ended, with their slots. They are meant to wait.
+    blocking_ends: BTreeSet<(u64, u16)>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -96,6 +98,7 @@ impl Clients {
         Self {
             writes: Vec::new(),
             reads: Vec::new(),
+            blocking_ends: BTreeSet::new(),
             programs: programs.map(|(client, _)| client).collect(),
             routes: Routes::new(header.nodes.iter().map(|node| &node.slots)),
         }
@@ -118,6 +121,12 @@ impl Clients {
             });
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
+            self.blocking_ends.extend(
+                attempt
+                    .ended_us
+                    .zip(attempt.slot)
+                    .filter(|_| attempt.may_block),
+            );
             for HeldUp { slot, is_write } in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
                     issued_us: record.at_us,
@@ -195,6 +204,41 @@ impl History<'_> {
         [true, false].map(|is_write| {
             window.measure(|window| self.clients.longest_gap(is_write, window, horizon_us))
         })
+    }
+
+    /// The longest time from an attempt to the next success in its shard, whether that had an outage or not. Gaps are only
+    /// measured around outages and failures, and a client that hangs may have neither.
+    pub(crate) fn longest_wait(&self, is_write: bool) -> Option<Length> {
+        let clients = &self.clients;
+        let all = if is_write {
+            &clients.writes
+        } else {
+            &clients.reads
+        };
+        let mut streaks = BTreeMap::new();
+        let waits = all.iter().filter_map(|operation| {
+            let streak = streaks
+                .entry(clients.routes.shard(operation.slot))
+                .or_insert(Streak::after(0));
+            let is_blocking = clients
+                .blocking_ends
+                .contains(&(operation.at_us, operation.slot));
+            streak.first_us = streak.first_us.min(if is_blocking {
+                operation.at_us
+            } else {
+                operation.issued_us
+            });
+            let from_us = streak
+                .first_us
+                .max(streak.since_success.from_us)
+                .max(self.times.formed_us);
+            if operation.is_ok {
+                *streak = Streak::after(operation.at_us);
+            }
+            (from_us < self.times.healed_us())
+                .then(|| self.times.length(Span::new(from_us, operation.at_us)))
+        });
+        waits.max_by_key(|wait| wait.us)
     }
 
     /// The first acknowledged write from this time on, before the drill ended.

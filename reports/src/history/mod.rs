@@ -15,6 +15,7 @@ mod faults;
 mod nodes;
 mod obstacles;
 mod outages;
+mod part;
 mod slots;
 mod status;
 mod time;
@@ -30,6 +31,7 @@ pub(crate) use faults::Fault;
 pub(crate) use nodes::{Absence, Nodes};
 pub(crate) use obstacles::{Obstacle, Unfit};
 pub(crate) use outages::{Outage, Stretch};
+pub(crate) use part::Part;
 pub(crate) use slots::{Interval, Slots, State};
 pub(crate) use status::Cause;
 pub use time::Span;
@@ -41,6 +43,8 @@ const LATEST_US: u64 = 1 << 60;
 #[derive(Debug)]
 pub(crate) struct History<'t> {
     pub(crate) trace: &'t Trace,
+    /// Only its operations count as what clients saw.
+    pub(crate) part: Part<'t>,
     /// The cluster at the end of the log.
     pub(crate) model: ClusterModel<'t>,
     pub(crate) times: RunTimes,
@@ -58,9 +62,14 @@ pub(crate) struct History<'t> {
 
 impl<'t> History<'t> {
     pub(crate) fn new(trace: &'t Trace, findings: &Findings) -> Self {
+        Self::of_part(trace, findings, Part::default())
+    }
+
+    pub(crate) fn of_part(trace: &'t Trace, findings: &Findings, part: Part<'t>) -> Self {
         let model = ClusterModel::new(&trace.header);
         let mut history = Self {
             trace,
+            part,
             times: RunTimes::default(),
             nodes: Nodes::new(&model),
             slots: Slots::new(&trace.header),
@@ -86,7 +95,9 @@ impl<'t> History<'t> {
                 continue;
             }
             self.times.observe(record);
-            self.clients.observe(record);
+            if self.part.includes(&record.event) {
+                self.clients.observe(record);
+            }
             if record.event.data().is_some() {
                 continue;
             }

@@ -202,8 +202,12 @@ impl History<'_> {
     }
 
     pub(crate) fn longest_outage(&self) -> Length {
-        let lengths = self.outages_of_drill().map(|outage| outage.length.us);
-        let mut notable = self.notable_outages();
+        let is_own = |outage: &&Outage| self.part.has_any_of(&outage.slots);
+        let lengths = self
+            .outages_of_drill()
+            .filter(is_own)
+            .map(|outage| outage.length.us);
+        let mut notable = self.notable_outages().filter(is_own);
         Length {
             us: lengths.max().unwrap_or(0),
             is_lower_bound: notable.any(|outage| outage.length.is_lower_bound)

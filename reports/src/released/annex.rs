@@ -78,6 +78,10 @@ impl Measures {
         &self.programs.values
     }
 
+    pub(crate) const fn later_mut(&mut self) -> &mut LaterValues {
+        &mut self.programs.values
+    }
+
     /// Why a measure could not be taken completely. Its true value may be higher, and a 0 means "unknown". Unlike
     /// [`Self::lower_bounds`], this knows all measures.
     #[must_use]

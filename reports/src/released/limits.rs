@@ -92,9 +92,14 @@ impl Summary {
             .filter_map(EvaluatedExpectation::released)
             .collect();
         all.retain(|limit| limit.measure.released().is_none());
-        if all
+        let has_subjects = self
+            .measures()
             .iter()
-            .any(|limit| limit.measure == AnyMeasure::RepeatedWrites)
+            .any(|run| !run.later().limited.is_empty());
+        if has_subjects
+            || all
+                .iter()
+                .any(|limit| limit.measure == AnyMeasure::RepeatedWrites)
         {
             self.schema_version = summary::SCHEMA_VERSION_OF_SUBJECTS;
         } else if !all.is_empty() {

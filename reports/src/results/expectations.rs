@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)]
 pub use crate::released::all_of_run;
 pub use crate::released::evaluate;
-use crate::results::measures::Measures;
 pub use crate::results::measures::Value;
+use crate::results::measures::{Measures, Sample};
 use crate::statistics::quantile;
 
 /// The result of an expectation.
@@ -104,7 +104,9 @@ pub fn summarize(
     statistic: Statistic,
     runs: &[&Measures],
 ) -> Option<Value> {
-    let (least, most) = range(measure.into(), statistic, runs)?;
+    let measure = measure.into();
+    let samples: Vec<Sample> = runs.iter().map(|run| run.sample(measure)).collect();
+    let (least, most) = range(measure, statistic, &samples)?;
     Some(Value {
         value: least,
         at_least: most > least,
@@ -112,13 +114,9 @@ pub fn summarize(
 }
 
 /// The true result lies between these two: what was not measured is as low as it can be, or infinite.
-fn range(measure: AnyMeasure, wanted: Statistic, runs: &[&Measures]) -> Option<(f64, f64)> {
-    let mut values = values(measure, runs);
-    let is_missing = |run: &&&Measures| match measure.per() {
-        Per::Run => run.values(measure).is_empty(),
-        Per::Failover | Per::Mistake => run.why_incomplete(measure).is_some(),
-    };
-    let missing = runs.iter().filter(is_missing).count();
+pub(crate) fn range(measure: AnyMeasure, wanted: Statistic, runs: &[Sample]) -> Option<(f64, f64)> {
+    let mut values: Vec<Value> = runs.iter().flat_map(|run| &run.values).copied().collect();
+    let missing = runs.iter().filter(|run| run.has_gaps(measure)).count();
     if wanted == Statistic::Count && measure.per() != Per::Run && !runs.is_empty() {
         let count = values.len() as f64;
         return Some((count, if missing > 0 { f64::INFINITY } else { count }));
@@ -151,6 +149,16 @@ fn evaluate_one(
     expectation: &Expectation<AnyMeasure>,
     runs: &[&Measures],
 ) -> EvaluatedExpectation<AnyMeasure> {
+    let samples = runs
+        .iter()
+        .map(|run| run.sample_for(expectation.measure, &expectation.text));
+    evaluate_samples(expectation, &samples.collect::<Vec<_>>())
+}
+
+pub(crate) fn evaluate_samples(
+    expectation: &Expectation<AnyMeasure>,
+    runs: &[Sample],
+) -> EvaluatedExpectation<AnyMeasure> {
     let (measure, bound) = (expectation.measure, expectation.bound);
     let range = range(measure, expectation.statistic, runs);
     let outcome = range.map_or(ExpectationOutcome::NotEnoughData, |(least, most)| {
@@ -162,7 +170,6 @@ fn evaluate_one(
             _ => ExpectationOutcome::NotEnoughData,
         }
     });
-    let why = runs.iter().find_map(|run| run.why_incomplete(measure));
     EvaluatedExpectation {
         text: expectation.text.clone(),
         line: expectation.line,
@@ -171,8 +178,8 @@ fn evaluate_one(
         bound: expectation.bound,
         measured: range.map(|(least, _)| least),
         at_least: range.is_some_and(|(least, most)| most > least),
-        why_incomplete: why.map(str::to_owned),
-        samples: values(measure, runs).len(),
+        why_incomplete: runs.iter().find_map(|run| run.why_incomplete.clone()),
+        samples: runs.iter().map(|run| run.values.len()).sum(),
         outcome,
     }
 }

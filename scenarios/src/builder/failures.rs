@@ -14,9 +14,9 @@ use redrill_sim::panics::{self, Panic};
 use redrill_sim::trace::Trace;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::Drill;
 use super::rerun::{Rerun, selected_seed, target_folder};
 use super::seeds::{Each, Seen};
+use super::{Drill, warnings};
 use crate::drill::stand_ins::replace_passwords;
 use crate::run::RunDrillError;
 use crate::run::finished::FinishedRun;
@@ -85,7 +85,12 @@ impl Drill {
         if let Some((panic, kept)) = taken(panicked) {
             drill.panic_again(&panic, &kept);
         }
-        if !outcome.passed() {
+        if outcome.passed() {
+            let lines = outcome.summary.assessment().explanations();
+            for line in lines.iter().filter(|line| line.is_warning()) {
+                warnings::show(&line.text);
+            }
+        } else {
             outcome.report = drill.save_worst(&outcome.summary, taken(worst));
         }
         Ok(outcome)

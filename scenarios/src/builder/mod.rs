@@ -4,6 +4,7 @@ mod failures;
 pub(crate) mod live;
 mod rerun;
 pub(crate) mod seeds;
+pub(crate) mod warnings;
 
 use std::error::Error;
 use std::ops::Range;
@@ -15,6 +16,7 @@ use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::judge::programs::OwnEnds;
 use redrill_sim::limits::RUNS;
 use redrill_sim::program::Program;
+use redrill_sim::scenario::subject::Clients;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind};
@@ -640,7 +642,29 @@ impl Drill {
         if count == 0 || RUNS.check(count).is_err() {
             return Err(RunDrillError::NoSeeds(self.seeds.clone()));
         }
+        self.check_limited_clients()?;
         Ok((self.seeds.clone().collect(), self.threads()?))
+    }
+
+    /// A test adds its clients after the drill was read, so only now do we know their names.
+    fn check_limited_clients(&self) -> Result<(), RunError> {
+        let scenario = self.scenario();
+        let names: Vec<&str> = scenario
+            .workload
+            .clients
+            .iter()
+            .map(|client| client.name.as_str())
+            .collect();
+        for subject in scenario.subjects().values() {
+            if let Some(Clients::Named(name)) = &subject.clients
+                && !names.contains(&name.as_str())
+            {
+                return Err(RunError::Threads(format!(
+                    "[expect.client.{name}] names no client of this run. Its clients are {names:?}"
+                )));
+            }
+        }
+        Ok(())
     }
 
     #[doc(hidden)]

@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
-use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic, Unit};
+use redrill_sim::scenario::subject::{Clients, Subject};
+use redrill_sim::scenario::{AnyMeasure, Cluster, Comparison, Expectation, Per, Statistic, Unit};
 
 use super::diagnostic::Draft;
 use super::read::{Context, FromNode, OneOrMany};
-use super::source::Spanned;
+use super::source::{Span, Spanned};
 use super::suggest::did_you_mean;
-use super::tree::{Table, Value};
+use super::tree::{Entry, Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
 pub(super) fn measure_of(name: &str) -> Option<AnyMeasure> {
@@ -22,54 +23,153 @@ pub(crate) fn is_measure(name: &str) -> bool {
     measure_of(name).is_some()
 }
 
-/// Reads `[expect]`.
+pub(crate) struct WrittenLimit {
+    pub(crate) limit: Expectation<AnyMeasure>,
+    pub(crate) subject: Subject,
+    pub(crate) span: Span,
+}
+
+/// Reads `[expect]`, or a table in it that is about `subject`.
 pub(crate) fn read(
     table: &Table,
+    subject: &Subject,
+    cluster: &Cluster,
     context: &mut Context<'_>,
-) -> Vec<Spanned<Expectation<AnyMeasure>>> {
-    let mut expectations = Vec::new();
+) -> Vec<WrittenLimit> {
+    let mut limits = Vec::new();
     for entry in &table.entries {
-        let name = &entry.key.value;
-        let Some(measure) = measure_of(name) else {
-            let names = AnyMeasure::ALL.iter().copied().map(AnyMeasure::name);
-            context.diagnostics.add(
-                Draft::error(
-                    format!("unknown measure `{name}` in [expect]"),
-                    entry.key.span,
-                    "not a measure",
-                )
-                .help_if(did_you_mean(name, names)),
-            );
-            continue;
+        let is_client = match entry.key.value.as_str() {
+            "client" if subject.clients.is_none() => true,
+            "shard" if subject.shard.is_none() => false,
+            _ => {
+                limits.extend(read_measure(entry, subject, context));
+                continue;
+            }
         };
-        if let Value::Integer(_) | Value::Float(_) = entry.value.value {
-            context.diagnostics.add(
-                Draft::error(
-                    "this expectation has no comparison",
-                    entry.value.span,
-                    "only a number",
-                )
-                .help(USAGE),
-            );
-            continue;
-        }
-        let Some(lines) = OneOrMany::<String>::from_node(&entry.value, context) else {
-            continue;
-        };
-        for line in lines.0 {
-            match parse(&line.value, measure) {
-                Ok(mut expectation) => {
-                    expectation.line = context.sources.line(line.span);
-                    expectations.push(Spanned::new(expectation, line.span));
-                }
-                Err(error) => {
-                    let node = Spanned::new(Value::Text(line.value.clone()), line.span);
-                    context.parse_error(&node, &line.value, error);
-                }
+        for named in table_in(entry, context)
+            .into_iter()
+            .flat_map(|names| &names.entries)
+        {
+            let mut narrower = subject.clone();
+            match named.key.value.as_str() {
+                "all" if is_client => narrower.clients = Some(Clients::All),
+                name if is_client => narrower.clients = Some(Clients::Named(name.to_owned())),
+                _ => narrower.shard = Some(shard(&named.key, cluster, context)),
+            }
+            if let Some(inner) = table_in(named, context) {
+                limits.extend(read(inner, &narrower, cluster, context));
             }
         }
     }
-    expectations
+    limits
+}
+
+fn table_in<'a>(entry: &'a Entry, context: &mut Context<'_>) -> Option<&'a Table> {
+    let table = entry.value.value.as_table();
+    if table.is_none() {
+        let draft = Draft::error(
+            "the limits of a client or a shard need a table with its name",
+            entry.value.span,
+            "not a table",
+        );
+        context
+            .diagnostics
+            .add(draft.help("write them under [expect.client.NAME] or [expect.shard.m1]"));
+    }
+    table
+}
+
+fn shard(name: &Spanned<String>, cluster: &Cluster, context: &mut Context<'_>) -> String {
+    let shards = || {
+        cluster
+            .nodes
+            .iter()
+            .filter(|node| !node.slots.is_empty())
+            .map(|node| node.name.as_str())
+    };
+    if shards().all(|shard| shard != name.value) {
+        let draft = Draft::error(
+            format!("unknown shard `{}`", name.value),
+            name.span,
+            "a shard has the name of its first master",
+        );
+        context
+            .diagnostics
+            .add(draft.help_if(did_you_mean(&name.value, shards())));
+    }
+    name.value.clone()
+}
+
+fn read_measure(entry: &Entry, subject: &Subject, context: &mut Context<'_>) -> Vec<WrittenLimit> {
+    let measure = match measure_in(entry, subject) {
+        Ok(measure) => measure,
+        Err(draft) => {
+            context.diagnostics.add(*draft);
+            return Vec::new();
+        }
+    };
+    let lines = OneOrMany::<String>::from_node(&entry.value, context)
+        .into_iter()
+        .flat_map(|lines| lines.0);
+    let mut limits = Vec::new();
+    for line in lines {
+        match parse(&line.value, measure) {
+            Ok(mut limit) => {
+                limit.line = context.sources.line(line.span);
+                limit.text += &subject.suffix();
+                limits.push(WrittenLimit {
+                    limit,
+                    subject: subject.clone(),
+                    span: line.span,
+                });
+            }
+            Err(error) => {
+                let node = Spanned::new(Value::Text(line.value.clone()), line.span);
+                context.parse_error(&node, &line.value, error);
+            }
+        }
+    }
+    limits
+}
+
+fn measure_in(entry: &Entry, subject: &Subject) -> Result<AnyMeasure, Box<Draft>> {
+    let Spanned { value: name, span } = &entry.key;
+    let fits = |measure: &AnyMeasure| {
+        (subject.clients.is_none() || measure.is_of_client())
+            && (subject.shard.is_none() || measure.is_of_shard())
+    };
+    let names = AnyMeasure::ALL
+        .iter()
+        .copied()
+        .filter(fits)
+        .map(AnyMeasure::name);
+    let unknown = Draft::error(
+        format!("unknown measure `{name}` in [expect]"),
+        *span,
+        "not a measure",
+    );
+    Err(Box::new(match (measure_of(name), &entry.value.value) {
+        (None, Value::Table(_)) => unknown.help(format!(
+            "did you mean [expect.client.{name}] or [expect.shard.{name}]?"
+        )),
+        (None, _) => unknown.help_if(did_you_mean(name, names)),
+        (Some(measure), _) if !fits(&measure) => Draft::error(
+            format!("`{name}` has no value{}", subject.suffix()),
+            *span,
+            "move it to [expect]",
+        )
+        .help(format!(
+            "these have one: {}",
+            names.collect::<Vec<_>>().join(", ")
+        )),
+        (Some(_), Value::Integer(_) | Value::Float(_)) => Draft::error(
+            "this expectation has no comparison",
+            entry.value.span,
+            "only a number",
+        )
+        .help(USAGE),
+        (Some(measure), _) => return Ok(measure),
+    }))
 }
 
 const USAGE: &str = "write a statistic, a comparison and a bound, as in \"p(99) < 10s\" or \

@@ -76,7 +76,9 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         .iter()
         .zip(&checked.expectation_spans);
     for (expectation, span) in pairs {
-        if !waits_for_protocol(expectation, &checked.scenario) {
+        // The fault may not concern the client or the shard that a limit names.
+        let has_subject = checked.scenario.subjects().contains_key(&expectation.text);
+        if has_subject || !waits_for_protocol(expectation, &checked.scenario) {
             continue;
         }
         if let Some(range) = expected_range(

@@ -1,6 +1,7 @@
 //! The user's own clients: how they are judged, and what steps do to them.
 
 mod hunts;
+mod limits;
 mod repeats;
 mod results;
 mod steps;

@@ -8,6 +8,7 @@ use super::trace::{
     ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUBJECTS,
     VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
 };
+use crate::scenario::subject::Subject;
 use crate::scenario::{AnyMeasure, Expectation};
 
 /// An event that the Rust API does not show. In a saved log, its line looks like any other.
@@ -18,6 +19,8 @@ pub enum HiddenEvent {
     Supervised(Supervised),
     /// A limit of `[expect]` that the header cannot name, because its measure is newer than release 0.5.
     Limit(Expectation<AnyMeasure>),
+    /// What the limit with this text is about.
+    Subject { limit: String, subject: Subject },
     /// What all reads returned. It has no line of its own, see [`super::reads`].
     Reads { reads: Vec<Read> },
     /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
@@ -37,6 +40,7 @@ impl HiddenEvent {
             Self::Limit(_) | Self::EndsByItself { .. } | Self::DatabasesDiffer { .. } => {
                 VERSION_WITH_LATER_LIMITS
             }
+            Self::Subject { .. } => VERSION_WITH_SUBJECTS,
             Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -46,7 +50,7 @@ impl HiddenEvent {
         match self {
             Self::Supervised(_) | Self::DatabasesDiffer { .. } => true,
             // The hash says what happened in this run, not what was expected.
-            Self::Limit(_) | Self::EndsByItself { .. } => false,
+            Self::Limit(_) | Self::Subject { .. } | Self::EndsByItself { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.
             Self::Reads { .. } => false,
         }

@@ -96,18 +96,22 @@ impl Scenario {
         }
     }
 
-    /// Puts the limits that the header of a log cannot name before its first record.
+    /// Puts the limits that the header of a log cannot name before its first record, and then the subjects of all.
     pub(crate) fn add_later_limits(&self, records: &mut Vec<Record>) {
-        let limits = self
-            .deployment
-            .annex
-            .later_limits
-            .iter()
-            .map(|limit| Record {
+        let annex = &self.deployment.annex;
+        let limits = annex.later_limits.iter().cloned().map(HiddenEvent::Limit);
+        let subjects = annex
+            .subjects
+            .clone()
+            .into_iter()
+            .map(|(limit, subject)| HiddenEvent::Subject { limit, subject });
+        records.splice(
+            ..0,
+            limits.chain(subjects).map(|event| Record {
                 at_us: 0,
-                event: HiddenEvent::Limit(limit.clone()).into(),
-            });
-        records.splice(..0, limits);
+                event: event.into(),
+            }),
+        );
     }
 }
 

@@ -17,6 +17,7 @@ mod event;
 mod measure;
 mod names;
 mod scenario;
+mod subjects;
 mod template;
 
 pub use action::StepAction;

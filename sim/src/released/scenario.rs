@@ -2,9 +2,10 @@
 //!
 //! [`Scenario`]: crate::scenario::Scenario
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::any_outcome::StepId;
+use crate::scenario::subject::Subject;
 use crate::scenario::{AnyMeasure, Expectation};
 
 #[derive(Clone, PartialEq, Debug, Default)]
@@ -13,4 +14,6 @@ pub(crate) struct ScenarioAnnex {
     pub(super) any_outcome: BTreeSet<StepId>,
     /// The limits that `Scenario::expectations` cannot name.
     pub(super) later_limits: Vec<Expectation<AnyMeasure>>,
+    /// By the text of their limit.
+    pub(super) subjects: BTreeMap<String, Subject>,
 }

@@ -28,6 +28,8 @@ pub(crate) mod samples;
 pub mod servers;
 mod size;
 #[doc(hidden)]
+pub mod subject;
+#[doc(hidden)]
 pub mod weather;
 #[doc(hidden)]
 pub mod words;

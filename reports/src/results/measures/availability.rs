@@ -66,9 +66,10 @@ impl Availability {
         }
     }
 
-    /// Counts a failed connect of a program against the commands that it has held up.
-    pub(super) fn add_attempt(&mut self, attempt: &Attempt, at_us: u64) {
-        for HeldUp { slot, is_write } in self.routes.observe(attempt, at_us) {
+    /// Counts a failed connect of a program against the commands that it has held up. Returns whether there are any.
+    pub(super) fn add_attempt(&mut self, attempt: &Attempt, at_us: u64) -> bool {
+        let held_up = self.routes.observe(attempt, at_us);
+        for &HeldUp { slot, is_write } in &held_up {
             let Some(service) = self
                 .served
                 .get_mut(&self.pair(attempt.client, slot, is_write))
@@ -81,6 +82,7 @@ impl Availability {
                 self.has_failed_connects = true;
             }
         }
+        !held_up.is_empty()
     }
 
     /// Takes a finished operation.

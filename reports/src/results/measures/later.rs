@@ -9,8 +9,8 @@ use redrill_sim::scenario::effects::{Effect, Slots};
 use redrill_sim::trace::{Event, Record, Trace};
 use serde::{Deserialize, Serialize};
 
-use super::Tally;
 use super::stale_reads::StaleReads;
+use super::{Sample, Tally};
 
 /// In JSON, these are fields of the run. `None` means unknown, as in the results of older releases.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -20,6 +20,12 @@ pub(crate) struct LaterValues {
     /// The acknowledged writes of steps and scripts. The search for lost writes follows only those of clients.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unchecked_writes: Option<NonZeroUsize>,
+    /// The values of the limits that name a client or a shard, by their text.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) limited: BTreeMap<String, Sample>,
+    /// A warning, if a limit is met only because it is about all clients together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) hidden_miss: Option<String>,
 }
 
 impl LaterValues {
@@ -43,6 +49,7 @@ impl LaterValues {
         Self {
             stale_reads: stale.count(!lower_bounds.contains_key(&AnyMeasure::StaleReads)),
             unchecked_writes: NonZeroUsize::new(of_steps.count()),
+            ..Self::default()
         }
     }
 }

@@ -7,14 +7,15 @@ use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::{AnyMeasure, Unit};
-use redrill_sim::trace::{Event, Evidence, Header, Phase, Trace};
+use redrill_sim::trace::{Event, Evidence, Header, Phase};
+use serde::{Deserialize, Serialize};
 
 use super::{Availability, Definition, Measures};
 use crate::history::{History, Length};
 use crate::text::{grouped, in_unit, rough_time};
 
 /// A value of a measure.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Value {
     /// In ms for times.
     pub value: f64,
@@ -118,7 +119,7 @@ pub(super) fn of(
         let lacks = trace.header.lacks(definition.reads);
         if !lacks.is_empty() {
             Some(Evidence::not_shown(&lacks))
-        } else if let Some(why) = of_clients(measure, trace, findings) {
+        } else if let Some(why) = of_clients(measure, history, findings) {
             Some(why)
         } else if !is_complete {
             Some("the run ended early".to_owned())
@@ -138,9 +139,14 @@ pub(super) fn of(
     clippy::wildcard_enum_match_arm,
     reason = "the others have no values without clients, or do not need them"
 )]
-fn of_clients(measure: AnyMeasure, trace: &Trace, findings: &Findings) -> Option<String> {
+fn of_clients(measure: AnyMeasure, history: &History<'_>, findings: &Findings) -> Option<String> {
+    let trace = history.trace;
     let has = |is_write: bool| {
-        let mut events = trace.records.iter().map(|it| &it.event);
+        let mut events = trace
+            .records
+            .iter()
+            .map(|it| &it.event)
+            .filter(|event| history.part.includes(event));
         events.any(|it| matches!(it, Event::Operation(it) if it.write.is_some() == is_write))
     };
     let ledger = &findings.ledger;

@@ -23,6 +23,7 @@ mod side_effects;
 mod stale_reads;
 mod stories;
 mod stranded_clients;
+mod subjects;
 mod supervised;
 #[cfg(test)]
 mod tests;
@@ -52,6 +53,7 @@ pub use mistakes::Mistakes;
 pub use old_data::lost_unsaved;
 pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
+pub(crate) use subjects::Sample;
 pub use unanswered::Unanswered;
 pub use unprotected::longest_without_replica_ms;
 #[doc(hidden)]
@@ -200,6 +202,12 @@ impl Measures {
     }
 
     pub(crate) fn from_history(history: &History<'_>, findings: &Findings) -> Self {
+        let mut measures = Self::without_subjects(history, findings);
+        subjects::add(&mut measures, history.trace, findings);
+        measures
+    }
+
+    fn without_subjects(history: &History<'_>, findings: &Findings) -> Self {
         let History {
             trace,
             times,
@@ -224,7 +232,7 @@ impl Measures {
             Vec::from_iter(tally.unprotected.end(model, times)),
         ];
         let by_cause = findings.ledger.by_cause().into_iter();
-        let programs = programs::all(trace, findings, times, is_down);
+        let programs = programs::all(history, findings, is_down);
         let doubt = programs::doubt_of_repeats(trace, &programs);
         lower_bounds.extend(doubt.map(|why| (AnyMeasure::RepeatedWrites, why)));
         let mut measures = Self {
@@ -287,7 +295,8 @@ impl<'a> Tally<'a> {
             replicas: ReplicaTroubles::default(),
             unprotected: Unprotected::default(),
         };
-        for record in &history.trace.records {
+        let records = history.trace.records.iter();
+        for record in records.filter(|record| history.part.includes(&record.event)) {
             let at_us = record.at_us;
             if let Event::Operation(operation) = &record.event {
                 tally.operations.add(operation, at_us);
@@ -296,8 +305,9 @@ impl<'a> Tally<'a> {
                     .stranded
                     .add(&model, &tally.replicas.unreachable, operation, at_us);
             } else if let Event::Attempt(attempt) = &record.event {
-                tally.availability.add_attempt(attempt, at_us);
-                if attempt.is_failed_connect() {
+                let has_held_up = tally.availability.add_attempt(attempt, at_us);
+                // A connect has no slot, so it belongs to a shard only by the commands that wait for it.
+                if attempt.is_failed_connect() && (has_held_up || history.part.slots.is_none()) {
                     tally.operations.fail(Outcome::Unreachable);
                 }
             } else if record.event.data().is_none() {

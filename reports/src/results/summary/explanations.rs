@@ -16,6 +16,7 @@ const MAX_EXPLANATIONS: usize = 5;
 enum Topic {
     Broken(Invariant),
     Program,
+    HiddenMiss,
     RepeatedWrites,
     LostShards,
     NotRecovered,
@@ -41,6 +42,15 @@ pub struct Line<'a> {
     pub text: String,
     /// What a program printed last.
     pub output: Vec<&'a str>,
+}
+
+impl Line<'_> {
+    /// Whether it says that the user's code has a problem, although the verdict may be PASS.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn is_warning(&self) -> bool {
+        matches!(self.topic, Topic::HiddenMiss | Topic::RepeatedWrites)
+    }
 }
 
 impl Topic {
@@ -131,6 +141,12 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
             ..Topic::Program.line(summary.client_errors.len() as u64, text)
         });
     }
+    lines.extend(
+        run.later()
+            .hidden_miss
+            .clone()
+            .map(|text| Topic::HiddenMiss.line(0, text)),
+    );
     lines.extend(run.programs.iter().filter_map(|program| {
         let repeated = program.repeated_writes.as_ref()?;
         Some(Topic::RepeatedWrites.line(repeated.weight(), repeated.explanation.clone()?))

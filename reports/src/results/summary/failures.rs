@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
 use crate::history::{Fault, History};
 use crate::results::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, summarize,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, range,
 };
 use crate::results::measures::{Measures, Value};
 use crate::text::{bound, counted};
@@ -166,15 +166,16 @@ fn missed(
     if overall.outcome == ExpectationOutcome::Met {
         return Vec::new();
     }
-    let failure = |seed: Option<u64>, result: &EvaluatedExpectation<AnyMeasure>, repeat| Failure {
-        outcome: result.outcome.into(),
-        seed,
-        words: missed_words(limit, result),
-        repeat,
-    };
+    let failure =
+        |run: Option<&RunSummary>, result: &EvaluatedExpectation<AnyMeasure>, repeat| Failure {
+            outcome: result.outcome.into(),
+            seed: run.map(|run| run.seed),
+            words: missed_words(limit, result, run.map_or(runs, std::slice::from_ref)),
+            repeat,
+        };
     let alone = runs.iter().filter_map(|run| {
         let alone = evaluate_all(std::slice::from_ref(limit), &[run.measures.as_ref()?]).pop()?;
-        (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run.seed, alone))
+        (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run, alone))
     });
     let mut alone: Vec<_> = alone.collect();
     alone.sort_by(|(_, one), (_, other)| distance(other).total_cmp(&distance(one)));
@@ -184,8 +185,8 @@ fn missed(
         let seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
         failures.push(failure(None, overall, invocation.repeat_all(&seeds)));
     }
-    for (seed, result) in alone {
-        failures.push(failure(Some(seed), &result, invocation.repeat(seed)));
+    for (run, result) in alone {
+        failures.push(failure(Some(run), &result, invocation.repeat(run.seed)));
     }
     failures
 }
@@ -199,7 +200,12 @@ fn distance(result: &EvaluatedExpectation<AnyMeasure>) -> f64 {
 
 /// The value that a limit is about, in one run.
 pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> Option<f64> {
-    Some(summarize(limit.measure, limit.statistic, &[run.measures.as_ref()?])?.value)
+    let sample = run
+        .measures
+        .as_ref()?
+        .sample_for(limit.measure, &limit.text);
+    let (least, _) = range(limit.measure, limit.statistic, &[sample])?;
+    Some(least)
 }
 
 /// Whether a limit is not met, and one run is on the same side of it as all runs together.
@@ -224,11 +230,17 @@ fn why_undecided(measure: AnyMeasure) -> &'static str {
 fn missed_words(
     expectation: &Expectation<AnyMeasure>,
     result: &EvaluatedExpectation<AnyMeasure>,
+    runs: &[RunSummary],
 ) -> String {
-    let name = match result.samples {
+    let mut name = match result.samples {
         1 if result.statistic != Statistic::Count => result.measure.name().to_owned(),
         _ => format!("{} {}", result.measure.name(), result.statistic),
     };
+    let samples = runs
+        .iter()
+        .filter_map(|run| run.measures.as_ref()?.later().limited.get(&result.text));
+    let highest = samples.max_by(|one, other| one.highest().total_cmp(&other.highest()));
+    name.extend(highest.map(|sample| sample.subject.suffix()));
     let limit = bound(result.bound, result.unit());
     let expected = format!("expected {} {limit}", expectation.comparison.symbol());
     let why = result.why_incomplete.as_deref();

@@ -5,7 +5,7 @@ use redrill_sim::scenario::{AnyMeasure, Statistic, Unit};
 
 use super::sections::outcome_words;
 use crate::drawing::scale::Scale;
-use crate::results::expectations::{EvaluatedExpectation, Value, values};
+use crate::results::expectations::{EvaluatedExpectation, Value};
 use crate::results::measures::Measures;
 use crate::statistics::Quantiles;
 use crate::text::{bound, counted, in_unit};
@@ -30,17 +30,21 @@ struct Bar {
     max: f64,
 }
 
-/// Draws the values of a measure with the bounds of its expectations. `None` without values.
+/// Draws the values of a measure with the bounds of its expectations, which must have one subject. `None` without values.
 pub(super) fn histogram(
     measure: AnyMeasure,
     runs: &[&Measures],
     expectations: &[EvaluatedExpectation<AnyMeasure>],
 ) -> Option<Markup> {
-    let values = values(measure, runs);
+    let expected = || expectations.iter().filter(|it| it.measure == measure);
+    let limit = expected().next().map_or("", |limit| &limit.text);
+    let values: Vec<Value> = runs
+        .iter()
+        .flat_map(|run| run.sample_for(measure, limit).values)
+        .collect();
     let mut sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
     sorted.sort_unstable_by(f64::total_cmp);
     let quantiles = Quantiles::of(&sorted)?;
-    let expected = || expectations.iter().filter(|it| it.measure == measure);
     // `count` refers to all runs together, so its bound has no place on an axis of single values.
     let bounds = expected().filter(|it| it.statistic != Statistic::Count);
     let bounds: Vec<f64> = bounds.map(|it| it.bound).collect();

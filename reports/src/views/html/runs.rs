@@ -184,7 +184,12 @@ fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Mar
 /// The distribution of every measure in `[expect]`.
 fn distributions(summary: &Summary) -> Markup {
     let mut shown: Vec<AnyMeasure> = Vec::new();
-    let limits = summary.all_expectations();
+    let runs = summary.measures();
+    let (with_subject, limits): (Vec<_>, Vec<_>) =
+        summary.all_expectations().into_iter().partition(|limit| {
+            runs.iter()
+                .any(|run| run.later().limited.contains_key(&limit.text))
+        });
     for expectation in &limits {
         if !shown.contains(&expectation.measure) {
             shown.push(expectation.measure);
@@ -193,12 +198,14 @@ fn distributions(summary: &Summary) -> Markup {
     if shown.is_empty() {
         shown.extend(USUAL);
     }
-    let runs = summary.measures();
     html! {
         section aria-labelledby="distributions" {
             h2 #distributions { "Distributions over all seeds" }
             p.note {
                 "The dashed line is the expected limit. Hatched: only a lower bound, for example because the outage had not ended when the drill did."
+            }
+            @for limit in with_subject {
+                @if let Some(histogram) = histogram(limit.measure, &runs, &[limit]) { (histogram) }
             }
             @for measure in shown {
                 @match histogram(measure, &runs, &limits) {

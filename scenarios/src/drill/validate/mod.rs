@@ -22,6 +22,7 @@ use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange, Unknown
 use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
 use redrill_sim::scenario::servers::ConfigLine;
+use redrill_sim::scenario::subject::Subject;
 use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
 use redrill_sim::weather::Weather;
 
@@ -209,7 +210,12 @@ pub(super) fn scenario(
     recording::report_length(drill, &weather.weather, duration_us, &mut checker);
     report_late_steps(drill, &steps, duration_us, &mut checker);
     let expectations = drill.expect.as_ref().map_or_else(Vec::new, |expect| {
-        expectations::read(&expect.value, &mut checker.context())
+        expectations::read(
+            &expect.value,
+            &Subject::default(),
+            &cluster,
+            &mut checker.context(),
+        )
     });
     // The last faults may end with a restart, after which replicas load all data again.
     let copy_us = data.1.copy_time_us(data.0);
@@ -221,7 +227,7 @@ pub(super) fn scenario(
     // Warnings about limits need only those of `Scenario::expectations`.
     let released = expectations
         .iter()
-        .filter(|limit| limit.value.measure.released().is_some());
+        .filter(|written| written.limit.measure.released().is_some());
     let expectation_spans = released.map(|limit| limit.span).collect();
     let text = |written: &Option<Spanned<String>>| written.as_ref().map(|it| it.value.clone());
     let mut scenario = Scenario {
@@ -251,7 +257,11 @@ pub(super) fn scenario(
         processes: Default::default(),
         deployment,
     };
-    let limits: Vec<_> = expectations.into_iter().map(|limit| limit.value).collect();
+    let mut limits = Vec::new();
+    for written in expectations {
+        scenario.set_subject(&written.limit.text, written.subject);
+        limits.push(written.limit);
+    }
     scenario.set_expectations(&limits);
     for index in (0..steps.len()).filter(|index| steps[*index].accepts_any) {
         scenario.accept_any_outcome(index);

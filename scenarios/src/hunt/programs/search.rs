@@ -13,7 +13,7 @@ use super::targets::Targets;
 use super::{
     ProgramFailure, ProgramHunt, ProgramHunted, doubt_of, problem_of, programs_of, seed_of_drill,
 };
-use crate::builder::Drill;
+use crate::builder::{Drill, warnings};
 use crate::hunt::case::Case;
 use crate::hunt::regressions::{self, Regression, RegressionsError};
 use crate::hunt::{Coverage, Tolerated};
@@ -68,6 +68,7 @@ impl Drill {
             let drill = hunt.drill_of(case, file).ok();
             found.report = drill.and_then(|drill| drill.write_report(case.seed));
         }
+        found.repetitions().for_each(|words| warnings::show(&words));
         Ok(found)
     }
 }

@@ -353,6 +353,7 @@ impl<'a> Reader<'a> {
                 HiddenEvent::Limit(_)
                 | HiddenEvent::Reads { .. }
                 | HiddenEvent::EndsByItself { .. }
+                | HiddenEvent::Subject { .. }
                 | HiddenEvent::DatabasesDiffer { .. } => return None,
             },
         })

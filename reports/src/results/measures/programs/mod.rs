@@ -17,6 +17,7 @@ pub use self::problem::{Problem, ProblemKind};
 pub use self::repeated::RepeatedWrites;
 use self::verdict::Surroundings;
 use super::{RunTimes, ms};
+use crate::history::History;
 use crate::text::{counted, grouped, rough_time};
 
 /// The result of one program. After their first line, its messages have what it printed last.
@@ -140,17 +141,15 @@ pub(crate) fn saved_headline(problem: &str) -> (String, Vec<&str>) {
 }
 
 /// `is_down` says whether the cluster did not recover. Then no program can.
-pub(super) fn all(
-    trace: &Trace,
-    findings: &Findings,
-    times: &RunTimes,
-    is_down: bool,
-) -> Vec<ProgramResult> {
+pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> Vec<ProgramResult> {
+    let History {
+        trace, times, part, ..
+    } = history;
     let patterns = LazyCell::new(|| Patterns::learn(&trace.records));
     let fates = fates(trace, &findings.ledger);
     let clients = (0..)
         .zip(&trace.header.clients)
-        .filter(|it| it.1.is_program);
+        .filter(|(client, info)| info.is_program && part.has(*client, None));
     let programs = Vec::from_iter(clients.map(|(client, info)| {
         Program {
             trace,

@@ -1,0 +1,253 @@
+//! The values of limits that name a client or a shard.
+//!
+//! We measure the run again, as if it had only the operations of that [`Part`]. So a measure has one definition. The price is
+//! another pass over the log for each part.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_sim::checkers::Findings;
+use redrill_sim::scenario::subject::{Clients, Subject};
+use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic};
+use redrill_sim::trace::{Event, Trace};
+use serde::{Deserialize, Serialize};
+
+use super::{Measures, Value, count};
+use crate::history::{History, Length, Part};
+use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
+use crate::results::summary::measured;
+
+/// What one run gives to a limit.
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Sample {
+    pub(crate) values: Vec<Value>,
+    pub(crate) why_incomplete: Option<String>,
+    /// Of several programs, the one with the highest value.
+    pub(crate) subject: Subject,
+}
+
+impl Sample {
+    /// Whether values are missing.
+    pub(crate) const fn has_gaps(&self, measure: AnyMeasure) -> bool {
+        match measure.per() {
+            Per::Run => self.values.is_empty(),
+            Per::Failover | Per::Mistake => self.why_incomplete.is_some(),
+        }
+    }
+
+    pub(crate) fn highest(&self) -> f64 {
+        self.values
+            .iter()
+            .map(|value| value.value)
+            .fold(f64::NEG_INFINITY, f64::max)
+    }
+
+    fn joined(mut self, other: Self) -> Self {
+        if other.highest() > self.highest() {
+            self.subject = other.subject;
+        }
+        self.values.extend(other.values);
+        self.why_incomplete = self.why_incomplete.or(other.why_incomplete);
+        self
+    }
+}
+
+impl Measures {
+    pub(crate) fn sample(&self, measure: AnyMeasure) -> Sample {
+        Sample {
+            values: self.values(measure),
+            why_incomplete: self.why_incomplete(measure).map(str::to_owned),
+            subject: Subject::default(),
+        }
+    }
+
+    /// For the limit with this text.
+    pub(crate) fn sample_for(&self, measure: AnyMeasure, limit: &str) -> Sample {
+        self.later()
+            .limited
+            .get(limit)
+            .cloned()
+            .unwrap_or_else(|| self.sample(measure))
+    }
+}
+
+pub(super) fn add(measures: &mut Measures, trace: &Trace, findings: &Findings) {
+    let mut parts = Parts {
+        trace,
+        findings,
+        measured: BTreeMap::new(),
+    };
+    for limit in trace.all_expectations() {
+        let subject = trace.subject_of(&limit.text);
+        if let Some(subject) = subject {
+            measures
+                .later_mut()
+                .limited
+                .insert(limit.text.clone(), parts.sample(&limit, subject));
+        }
+        if measures.later().hidden_miss.is_none() {
+            let together = measures.sample_for(limit.measure, &limit.text);
+            measures.later_mut().hidden_miss = parts.hidden_miss(&limit, together);
+        }
+    }
+}
+
+struct Parts<'t> {
+    trace: &'t Trace,
+    findings: &'t Findings,
+    /// `None` if the run has no such client.
+    measured: BTreeMap<Subject, Option<MeasuredPart>>,
+}
+
+struct MeasuredPart {
+    measures: Measures,
+    write_wait: Option<Length>,
+    read_wait: Option<Length>,
+}
+
+impl Parts<'_> {
+    fn sample(&mut self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
+        let found = if subject.clients == Some(Clients::EachProgram) {
+            let each = programs_for(self.trace, limit.measure, subject)
+                .map(|program| self.sample(limit, &program));
+            each.reduce(Sample::joined)
+        } else {
+            let part = self
+                .measured
+                .entry(subject.clone())
+                .or_insert_with(|| MeasuredPart::of(self.trace, self.findings, subject));
+            part.as_ref().map(|part| part.sample(limit, subject))
+        };
+        found.unwrap_or_else(|| Sample {
+            values: Vec::new(),
+            why_incomplete: Some("no such client sent a command that it is about".to_owned()),
+            subject: subject.clone(),
+        })
+    }
+
+    /// The other clients can end the gap of a program that hangs.
+    fn hidden_miss(&mut self, limit: &Expectation<AnyMeasure>, together: Sample) -> Option<String> {
+        let clients = &self.trace.header.clients;
+        let may_hide = limit.measure.is_of_client()
+            && matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual)
+            && together.subject.clients.is_none()
+            && clients.iter().any(|client| client.is_program);
+        let each = Subject {
+            clients: Some(Clients::EachProgram),
+            ..together.subject.clone()
+        };
+        if !may_hide || evaluate_samples(limit, &[together]).outcome != ExpectationOutcome::Met {
+            return None;
+        }
+        let alone = self.sample(limit, &each);
+        let Some(Clients::Named(name)) = alone.subject.clients.clone() else {
+            return None;
+        };
+        let result = evaluate_samples(limit, &[alone]);
+        (result.outcome == ExpectationOutcome::Missed).then(|| format!(
+"`{}` is met only by all clients together: {name} by itself has {}. To limit that, put it under [expect.client.{name}].",
+limit.text, measured(&result)))
+    }
+}
+
+/// The programs with the operations that a measure is about. A load generator has none, and a reader no write.
+fn programs_for(
+    trace: &Trace,
+    measure: AnyMeasure,
+    subject: &Subject,
+) -> impl Iterator<Item = Subject> {
+    let unfit = [
+        (AnyMeasure::WriteUnavailability, false),
+        (AnyMeasure::ReadUnavailability, true),
+    ];
+    let part = part_of(trace, subject).unwrap_or_default();
+    let users = trace.records.iter().filter_map(|record| {
+        let Event::Operation(operation) = &record.event else {
+            return None;
+        };
+        let fits =
+            part.includes(&record.event) && !unfit.contains(&(measure, operation.write.is_some()));
+        fits.then_some(usize::from(operation.client))
+    });
+    let users: BTreeSet<usize> = users.collect();
+    let clients = users
+        .into_iter()
+        .filter_map(|client| trace.header.clients.get(client));
+    clients
+        .filter(|client| client.is_program)
+        .map(|program| Subject {
+            clients: Some(Clients::Named(program.name.clone())),
+            ..subject.clone()
+        })
+}
+
+/// `None` if the run lacks one of its names.
+fn part_of<'t>(trace: &'t Trace, subject: &Subject) -> Option<Part<'t>> {
+    let header = &trace.header;
+    let mut part = Part::default();
+    if let Some(Clients::Named(name)) = &subject.clients {
+        let (number, _) = (0..)
+            .zip(&header.clients)
+            .find(|(_, client)| client.name == *name)?;
+        part.client = Some(number);
+    }
+    if let Some(name) = &subject.shard {
+        part.slots = Some(&header.nodes.iter().find(|node| node.name == *name)?.slots);
+    }
+    Some(part)
+}
+
+impl MeasuredPart {
+    fn of(trace: &Trace, findings: &Findings, subject: &Subject) -> Option<Self> {
+        let part = part_of(trace, subject)?;
+        let history = History::of_part(trace, findings, part);
+        let mut measures = Measures::without_subjects(&history, findings);
+        measures.lost_acked_writes = count(
+            findings
+                .ledger
+                .lost
+                .iter()
+                .filter(|lost| part.has(lost.client, Some(lost.slot))),
+        );
+        if let Some(shard) = &subject.shard {
+            let mut promotions = history.failovers.iter().map(|failover| &failover.promotion);
+            measures.failovers.retain(|_| {
+                promotions
+                    .next()
+                    .is_some_and(|promotion| part.has_any_of(&promotion.slots))
+            });
+            measures.false_failovers = count(
+                measures
+                    .failovers
+                    .iter()
+                    .filter(|failover| failover.is_false),
+            );
+            measures.outages.retain(|outage| outage.shard == *shard);
+        }
+        let is_whole = part.client.is_none() && part.slots.is_none();
+        let [write_wait, read_wait] =
+            [true, false].map(|is_write| history.longest_wait(is_write).filter(|_| !is_whole));
+        Some(Self {
+            measures,
+            write_wait,
+            read_wait,
+        })
+    }
+
+    fn sample(&self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
+        let mut sample = Sample {
+            subject: subject.clone(),
+            ..self.measures.sample(limit.measure)
+        };
+        let waits = [
+            (AnyMeasure::WriteGap, self.write_wait),
+            (AnyMeasure::ReadGap, self.read_wait),
+        ];
+        let wait = waits
+            .into_iter()
+            .find_map(|(measure, wait)| wait.filter(|_| measure == limit.measure));
+        let longer =
+            wait.filter(|wait| wait.ms() > sample.highest() && limit.statistic != Statistic::Count);
+        sample.values.extend(longer.map(Value::from));
+        sample
+    }
+}

@@ -1,0 +1,151 @@
+//! Limits that name a client or a shard.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use proptest::prelude::*;
+use proptest::sample::select;
+use redrill::reports::saved;
+use redrill::sim::trace_io;
+use redrill::{Cluster, Drill, Outcome};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::Instant;
+
+use super::{Link, pause};
+
+const START: &str =
+    "duration = '14s'\nconfig.cluster-node-timeout = 1000\nprogram = [{ name = 'shop' }]";
+const STALL: &str = "step = [{ at = '1s', stall = 'm1', for = '9s' }]";
+
+/// Writes to m1 without a timeout, and to r1 after an error. Returns the longest time between two successes.
+async fn hang(cluster: Cluster) -> Duration {
+    let mut stream = cluster.connect(cluster.addresses()[0]).await.unwrap();
+    let mut replica = Link::to(3, &cluster);
+    let mut successes = Vec::new();
+    while !cluster.is_over() {
+        let mut reply = [0; 200];
+        let _ = stream.write_all(b"SET orders 1\r\n").await;
+        let _ = stream.read(&mut reply).await;
+        if reply[0] == b'+' || replica.send("SET orders 1").await.is_ok() {
+            successes.push(Instant::now());
+        }
+        pause(20).await;
+    }
+    successes
+        .windows(2)
+        .map(|pair| pair[1] - pair[0])
+        .max()
+        .unwrap()
+}
+
+fn hanging(keys: &str) -> Drill {
+    Drill::parse(&format!("{START}\n{keys}"))
+        .unwrap()
+        .client("shop", |cluster| async {
+            hang(cluster).await;
+        })
+}
+
+fn measured(outcome: &Outcome) -> Vec<f64> {
+    outcome
+        .summary
+        .expectations
+        .iter()
+        .map(|limit| limit.measured.unwrap())
+        .collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 16, failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn the_gap_of_a_client_is_the_one_that_it_measures_itself(
+        fault in select(&["stall = 'm1'", "cut = 'm1'", "cut = 'shop'", "cut = 'm2'", "cut = 'r3'"][..]),
+        lasts_ms in 100..5000,
+        seed in 0..1000_u64,
+    ) {
+        let keys = format!("expect.client.shop.write-gap = 'max < 1s'\nstep = [{{ at = '1s', {fault}, for = '{lasts_ms}ms' }}]");
+        let gaps = Arc::new(Mutex::new(Vec::new()));
+        let own = Arc::clone(&gaps);
+        let drill = Drill::parse(&format!("{START}\n{keys}"))?.client("shop", move |cluster| {
+            let own = Arc::clone(&own);
+            async move {
+                let gap = hang(cluster).await;
+                own.lock().unwrap().push(gap.as_millis() as f64);
+            }
+        });
+        let outcome = drill.seed(seed).simulate(&|_| ())?;
+        let own_ms = gaps.lock().unwrap()[0];
+        prop_assert!((measured(&outcome)[0] - own_ms).abs() < 50.0, "{own_ms} ms: {outcome}");
+    }
+}
+
+#[test]
+fn a_limit_without_a_client_keeps_its_meaning_and_warns_if_it_hides_a_miss() {
+    for (limit, warns) in [
+        ("write-gap = 'max < 6s'", true),
+        ("write-gap = 'max < 12s'", false),
+        ("client.all.write-gap = 'max < 6s'", false),
+    ] {
+        let outcome = hanging(&format!("expect.{limit}\n{STALL}")).run().unwrap();
+        let text = outcome.assert_valid().to_string();
+        assert_eq!(text.contains("shop by itself has 9."), warns, "{text}");
+    }
+}
+
+#[test]
+fn the_saved_log_and_the_saved_summary_keep_the_subject() {
+    let log = Mutex::new(Vec::new());
+    let drill = hanging(&format!(
+        "expect.client.shop.write-gap = 'max < 6s'\n{STALL}"
+    ));
+    let outcome = drill
+        .simulate(&|run| trace_io::write(run.trace.unwrap(), &mut *log.lock().unwrap()).unwrap())
+        .unwrap();
+    assert!(
+        outcome.to_string().contains("write-gap for shop 9."),
+        "{outcome}"
+    );
+    let trace = trace_io::read(&log.into_inner().unwrap()[..]).unwrap();
+    let summary = saved::summary(serde_json::to_value(&outcome.summary).unwrap()).unwrap();
+    assert_eq!(
+        (trace.header.schema_version, summary.schema_version),
+        (7, 4)
+    );
+    assert_eq!(
+        redrill::replay(&trace, "", &|_| ()).summary.expectations,
+        summary.expectations
+    );
+}
+
+#[test]
+fn the_limits_of_a_shard_leave_out_the_other_shards() {
+    let drill = Drill::parse(
+"duration = '12s'
+        config = { cluster-node-timeout = 1000, cluster-require-full-coverage = 'no' }
+        step = [{ at = '1s', partition = [['m1', 'clients'], 'rest'], for = '300ms' }, { at = '3s', crash = 'm1' }]
+        [expect.shard]
+        m1 = { failovers = 'max == 1', coverage-gap = 'min > 1s', write-gap = 'max > 1500ms', failed-operations = 'min > 5%' }
+        m2 = { failovers = 'max == 0', coverage-gap = 'max == 0', write-gap = 'max < 1s', lost-acked-writes = 'max == 0' }");
+    drill.unwrap().run().unwrap().assert_valid();
+}
+
+#[test]
+fn a_wrong_subject_is_refused_with_the_way_out() {
+    for (limit, words) in [
+        ("shard.r1.write-gap", "the name of its first master"),
+        (
+            "client.shop.failover-time",
+            "`failover-time` has no value for shop",
+        ),
+        ("shop.write-gap", "[expect.client.shop]"),
+        ("client.write-gap", "need a table with its name"),
+        ("client.shop.write-gap", "names no client of this run"),
+    ] {
+        let error = match Drill::parse(&format!("expect.{limit} = 'max < 1s'")) {
+            Ok(drill) => drill.run().unwrap_err().to_string(),
+            Err(invalid) => invalid.to_string(),
+        };
+        assert!(error.contains(words), "{error}");
+    }
+}
