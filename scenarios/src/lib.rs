@@ -61,6 +61,7 @@ pub mod hunt;
 pub mod import;
 mod layout;
 mod old_names;
+mod real_time;
 mod released;
 mod run;
 mod steer;
@@ -110,6 +111,9 @@ pub mod internal {
     pub use crate::experiments::tuning::{Tuner, TuningOptions};
     pub use crate::import::facts::logged::Logged;
     pub use crate::import::facts::paste::{LeftOut, Material, Sorted};
+    pub use crate::real_time::clock::{Clock, Rehearsal};
+    pub use crate::real_time::gateway;
+    pub use crate::real_time::ports::free_ports;
     pub use crate::run::memory;
     pub use crate::steer::{LiveStep, Session, Transcript};
 }

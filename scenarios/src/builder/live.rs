@@ -8,7 +8,7 @@ use std::sync::Arc;
 use redrill_reports::summary::command_line;
 use redrill_sim::WorldKind;
 use redrill_sim::client::Logins;
-use redrill_sim::live::{Controls, Setup, run_steered};
+use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
 use redrill_sim::scenario::login::Login;
 use redrill_sim::scenario::{Per, Scenario, Step, Trigger};
@@ -17,6 +17,7 @@ use toml::Table;
 
 use crate::builder::Drill;
 use crate::drill::InvalidDrill;
+use crate::real_time::clock;
 use crate::run::judge::judge;
 use crate::run::outcome::Outcome;
 use crate::run::{RunDrillError, client, finished::FinishedRun};
@@ -129,13 +130,7 @@ impl LiveDrill {
     /// The simulated time until the drill begins, µs; `None` if the cluster does not form. This simulates it.
     #[must_use]
     pub fn time_to_form_us(&self, seed: u64) -> Option<u64> {
-        let (setup, mut formed_us) = (Setup::in_world(self.world()), None);
-        let until_formed = &mut |mut controls: Controls<'_>| {
-            formed_us = controls.form().then(|| controls.now_us());
-            controls.abort()
-        };
-        run_steered(&self.scenario, seed, &setup, until_formed).ok()?;
-        formed_us
+        clock::time_to_form_us(&self.scenario, seed, self.world())
     }
 
     const fn world(&self) -> WorldKind {

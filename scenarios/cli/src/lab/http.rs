@@ -14,13 +14,14 @@ use hyper::header::{self, HeaderValue};
 use hyper::service::service_fn;
 use hyper::{Method, Response, StatusCode};
 use hyper_util::rt::TokioIo;
+use redrill::internal::gateway::cannot_accept;
 use redrill::sim::limits::TEXT_MB;
 use tokio::net::TcpListener;
 
 use super::requests::Request;
 use super::state::Lab;
 use super::{page, view};
-use crate::serve::{browsers, cannot_accept};
+use crate::serve::browsers;
 
 /// A page that waits for a change gets the old state after this time, and asks again.
 const WAITS_AT_MOST: Duration = Duration::from_secs(25);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
+use redrill::internal::gateway::{self, Tunnels};
 use redrill::sim::trace::Phase;
 use serde_json::json;
 use tokio::net::TcpListener;
@@ -15,9 +16,9 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use super::ServeArguments;
-use super::gateway::{self, Tunnels};
 use super::heal::heal;
 use super::requests::Control;
+use super::status::Status;
 use crate::output;
 
 /// The ports of the nodes were free when the command started, so this takes only a moment.
@@ -77,8 +78,10 @@ pub(super) async fn run_outside(
     for node in 0..nodes {
         let (status, tunnels) = (control.status.clone(), tunnels.clone());
         tokio::spawn(gateway::run_port(
-            node,
-            options.listens_on,
+            move |status: &Status| status.address(node),
+            move |address| {
+                SocketAddr::new(options.listens_on.unwrap_or(address.ip()), address.port())
+            },
             status,
             tunnels,
             bound.clone(),

@@ -1,7 +1,7 @@
 //! `redrill serve`: runs the cluster of a drill on real ports, so that clients in any language can take part.
 //!
 //! The simulation runs on the main thread, in step with the clock. A second thread listens on the real ports: the
-//! [`gateway`] for clients, and the HTTP server of [`control`]. Each connection of a client continues as a [`tunnel`].
+//! gateway for clients, and the HTTP server of [`control`]. Each connection of a client continues as a tunnel.
 //!
 //! With `--client` there is no second thread and no clock: see [`simulated`].
 
@@ -9,7 +9,6 @@ mod arguments;
 pub(crate) mod browsers;
 mod conductor;
 mod control;
-mod gateway;
 mod heal;
 mod ports;
 mod real_time;
@@ -17,13 +16,13 @@ mod repeat;
 mod requests;
 mod simulated;
 mod status;
-mod tunnel;
 mod wait;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 
+use redrill::internal::{Clock, Rehearsal};
 use redrill::reports::diagnostics::View;
 use redrill::{Drill, FinishedRun, LiveDrill, Outcome, RunDrillError};
 use tokio::sync::{oneshot, watch};
@@ -31,8 +30,7 @@ use tokio::sync::{oneshot, watch};
 pub(crate) use self::arguments::ServeArguments;
 use self::conductor::Steering;
 use self::control::Outside;
-pub(crate) use self::gateway::cannot_accept;
-use self::real_time::{RealTime, Rehearsal};
+use self::real_time::RealTime;
 use self::repeat::History;
 use self::requests::Control;
 use self::simulated::Simulated;
@@ -83,7 +81,7 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
         files::write_text(&path, redrill::sim::CERTIFICATE)?;
         control.certificate = Some(path);
     }
-    let (tunnels, program) = gateway::program(control.failure.clone());
+    let (tunnels, program) = real_time::program(control.failure.clone());
     let (finished, result) = oneshot::channel();
     control.result = Some(result).into();
     let (control, options) = (Arc::new(control), Outside::of(arguments));
@@ -91,14 +89,17 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
         let control = Arc::clone(&control);
         move || control::run_outside(control, options, tunnels)
     });
-    let rehearsal = Rehearsal::of(&control.drill, arguments.seed);
-    let mut conductor = RealTime::new(steering, arguments.speed.0, rehearsal);
+    let rehearsal = Rehearsal::of(|| control.drill.time_to_form_us(arguments.seed));
+    let mut conductor = RealTime {
+        steering,
+        clock: Clock::new(arguments.speed.0, rehearsal),
+    };
     let (json, exit) = run_and_report(&control, Some(&folder), |drill, repeat, each| {
         drill.run(arguments.seed, repeat, &[program], &mut conductor, each)
     })?;
     // Sending fails only if the thread with the receiver has ended.
     let _ = finished.send(json);
-    if let Some(note) = conductor.note() {
+    if let Some(note) = conductor.clock.note() {
         output::message(&note);
     }
     // This tells the other thread that the run is over.

@@ -18,8 +18,8 @@ use tokio::sync::{Mutex, oneshot, watch};
 
 use super::browsers;
 use super::conductor::{Change, Wish};
-use super::gateway::Failure;
 use super::heal::heal;
+use super::real_time::Failure;
 use super::status::Status;
 use super::wait::wait;
 

@@ -12,7 +12,7 @@ const SIM: &str = "scenario log machine client judge director worlds";
 
 const REPORTS: &str = "text diagnostics statistics history results drawing experiments views";
 
-const SCENARIOS: &str = "drill run steer layout import::read import::facts import::write diagnosis \
+const SCENARIOS: &str = "drill run real_time steer layout import::read import::facts import::write diagnosis \
     advice::change advice::rules advice::trial advice::script advice::repair advice::rehearsal advice::runbook \
     builder experiments hunt";
 

@@ -11,7 +11,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::time::Duration;
 
-use redrill::sim::program::{ClientStream, connect};
+use redrill_sim::program::{ClientStream, connect};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest, ReadHalf, copy, split};
 use tokio::net::TcpStream;
 use tokio::net::tcp::WriteHalf;
@@ -30,7 +30,7 @@ const MOMENT: Duration = Duration::from_millis(10);
 
 /// A real connection that has to continue in the simulation.
 #[derive(Debug)]
-pub(super) struct Tunnel {
+pub struct Tunnel {
     pub(super) client: TcpStream,
     pub(super) to: SocketAddr,
 }
