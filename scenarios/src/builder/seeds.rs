@@ -16,6 +16,7 @@ use super::Drill;
 use crate::advice::repair::of_run;
 use crate::drill::InvalidDrill;
 use crate::run::RunDrillError;
+use crate::run::client::real_sockets;
 use crate::run::culprit::name_known_bugs;
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
@@ -226,7 +227,16 @@ impl<'a> Batch<'a> {
     }
 
     fn run(&self, seed: u64) -> Result<RunSummary, RunError> {
-        self.judge(seed, self.simulate(seed))
+        let has_clients = !self.drill.clients.is_empty();
+        let guard = has_clients
+            .then(|| real_sockets::guard(self.drill.scenario()))
+            .transpose()?;
+        let mut ended = self.simulate(seed);
+        let refusal = guard
+            .and_then(|guard| guard.refused())
+            .map(real_sockets::refusal);
+        ended.end.failure = refusal.or(ended.end.failure);
+        self.judge(seed, ended)
     }
 
     fn judge(

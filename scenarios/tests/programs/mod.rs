@@ -2,6 +2,7 @@
 
 mod hunts;
 mod limits;
+mod real_sockets;
 mod repeats;
 mod results;
 mod steps;

@@ -37,7 +37,9 @@ fn pages(endings: &[&str]) -> Vec<Page> {
         "reports",
         "scenarios",
     ];
-    let crates = crates.iter().chain(&["scenarios/cli", "scenarios/entropy"]);
+    let crates = crates
+        .iter()
+        .chain(&["scenarios/cli", "scenarios/entropy", "scenarios/hooks"]);
     files.extend(crates.map(|name| root().join(name).join("README.md")));
     files.sort();
     files.retain(|path| {

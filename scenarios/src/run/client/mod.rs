@@ -11,6 +11,7 @@ use redrill_sim::scenario::Scenario;
 
 use crate::drill::program_spec;
 
+pub(crate) mod real_sockets;
 #[cfg(any(feature = "redis", feature = "redis-0-32"))]
 mod redis;
 

@@ -98,6 +98,19 @@ impl Addresses {
         self.0.borrow().node(node).own
     }
 
+    /// Each client port that a node has or announces, with the first such node.
+    #[must_use]
+    pub fn client_ports(&self) -> BTreeMap<u16, usize> {
+        let book = self.0.borrow();
+        let nodes = book.nodes.iter().enumerate().rev();
+        nodes
+            .flat_map(|(node, entry)| {
+                [entry.own, entry.announcement.at(entry.own)[0]]
+                    .map(|address| (address.port(), node))
+            })
+            .collect()
+    }
+
     /// `None` if the host is no node.
     pub(crate) fn ip_of(&self, host: HostNumber) -> Option<IpAddr> {
         Some(self.0.borrow().nodes.get(usize::from(host))?.own.ip())

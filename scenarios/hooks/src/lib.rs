@@ -1,0 +1,5 @@
+//! The unsafe code that redrill adds to a test program. It does not know Redis.
+
+pub mod guard;
+mod mark;
+pub mod sockets;
