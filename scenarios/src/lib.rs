@@ -39,11 +39,12 @@
 //! | to | use |
 //! | --- | --- |
 //! | run a drill, and check its results | [`Drill`], [`Outcome`] |
+//! | test code that takes a URL | [`Drill::program`], [`ProgramCluster`] |
 //! | cause faults, wait and look at the nodes, line by line | [`Drill::script`], [`SteeredCluster`] |
 //! | write a drill in Rust | [`NewDrill`], [`NewStep`] |
 //! | read the numbers of a run | [`Measures`](reports::measures::Measures), in `outcome.summary.runs` |
 //! | look at each run, and its event log | [`Drill::run_with`], [`FinishedRun`], [`Trace`](sim::trace::Trace) |
-//! | run your own client in simulated time | [`Drill::client`], [`Cluster`] |
+//! | run async code that takes a connection | [`Drill::client`], [`Cluster`] |
 //! | run real servers | [`Drill::server`], [`RealServers`] |
 //! | compare settings | [`sweep::Sweep`] |
 //! | find the value at which a drill begins to fail | [`sweep::Search`] |
@@ -86,6 +87,7 @@ pub use run::client::Cluster;
 pub use run::finished::FinishedRun;
 pub use run::judge::replay;
 pub use run::outcome::Outcome;
+pub use run::program::ProgramCluster;
 pub use run::servers::RealServers;
 pub use run::shard::{BadAssignment, BadShard, Shard};
 pub use run::{RunDrillError, client};

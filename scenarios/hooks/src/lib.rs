@@ -1,5 +1,7 @@
 //! The unsafe code that redrill adds to a test program. It does not know Redis.
 
+pub mod entry;
 pub mod guard;
 mod mark;
+pub mod signals;
 pub mod sockets;

@@ -7,11 +7,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use indexmap::IndexSet;
 use redrill_reports::expectations::EvaluatedExpectation;
 use redrill_reports::summary::{Assessment, DrillOutcome, RunSummary, Summary};
 use redrill_sim::checkers::Findings;
 use redrill_sim::panics::{self, Panic};
-use redrill_sim::trace::Trace;
+use redrill_sim::trace::{Event, Trace};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::rerun::{Rerun, selected_seed, target_folder};
@@ -65,7 +66,8 @@ impl Drill {
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Outcome, RunDrillError> {
         let mut drill = self.clone();
-        if let Some(seed) = selected_seed()? {
+        let selected = selected_seed()?;
+        if let Some(seed) = selected {
             drill = drill.seed(seed);
         }
         let needs_this_program = self.has_user_code() || !self.has_file;
@@ -73,6 +75,9 @@ impl Drill {
         let (worst, panicked) = (Mutex::new(None), Mutex::new(None));
         let has_panicked = AtomicBool::new(false);
         let look = |seen: &Seen<'_>| {
+            if let Some(trace) = seen.run.trace.filter(|_| selected.is_some()) {
+                print_output(trace);
+            }
             if let Err(panic) = panics::catch_with_place(|| each(seen.run)) {
                 has_panicked.store(true, Ordering::Relaxed);
                 keep_first_panic(&panicked, panic, seen);
@@ -86,6 +91,16 @@ impl Drill {
             drill.panic_again(&panic, &kept);
         }
         if outcome.passed() {
+            if drill.why_real_time()?.is_some() {
+                let notes: IndexSet<&str> = outcome
+                    .summary
+                    .runs
+                    .iter()
+                    .flat_map(|run| &run.assumed)
+                    .map(String::as_str)
+                    .collect();
+                warnings::show(&Vec::from_iter(notes).join(" "));
+            }
             let lines = outcome.summary.assessment().explanations();
             for line in lines.iter().filter(|line| line.is_warning()) {
                 warnings::show(&line.text);
@@ -174,6 +189,21 @@ impl Drill {
             kept.command,
             files.unwrap_or_default()
         );
+    }
+}
+
+#[allow(
+    clippy::print_stdout,
+    reason = "a user who repeats a seed wants to see what its programs print"
+)]
+fn print_output(trace: &Trace) {
+    for record in &trace.records {
+        if let Event::Printed { client, line } = &record.event {
+            println!(
+                "{}| {line}",
+                trace.header.clients[usize::from(*client)].name
+            );
+        }
     }
 }
 

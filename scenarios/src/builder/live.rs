@@ -172,6 +172,7 @@ impl LiveDrill {
             world: self.world(),
             programs,
             takes_requests: true,
+            pace: None,
             move_epoch: Some(&|drawn_ms| leader.borrow_mut().epoch_ms(drawn_ms)),
         };
         let mut whole = None;

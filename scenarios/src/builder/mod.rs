@@ -1,12 +1,12 @@
 //! Running drills from Rust, for example in `cargo test`.
 
+mod code;
 mod failures;
 pub(crate) mod live;
 mod rerun;
 pub(crate) mod seeds;
 pub(crate) mod warnings;
 
-use std::error::Error;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +15,6 @@ use std::sync::{Arc, OnceLock};
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::judge::programs::OwnEnds;
 use redrill_sim::limits::RUNS;
-use redrill_sim::program::Program;
 use redrill_sim::scenario::subject::Clients;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
@@ -28,13 +27,12 @@ use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;
 use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
 use crate::layout::Layout;
-use crate::run::client::{self, ClientResult, Cluster};
 use crate::run::finished::FinishedRun;
 use crate::run::outcome::Outcome;
 use crate::run::servers::RealServers;
 use crate::run::{RunDrillError, memory};
-use crate::steer::SteeredCluster;
 use crate::steer::script::Script;
+use code::TestClient;
 use rerun::{Rerun, test_name};
 
 /// A valid drill with the seeds, the world and the threads to run it with.
@@ -55,21 +53,13 @@ pub struct Drill {
     /// The clients that the test adds.
     clients: Vec<TestClient>,
     script: Option<Script>,
+    wants_real_time: bool,
     /// Whether `redrill run` finds the drill under the name of [`Self::file`].
     has_file: bool,
     /// What repeats a run in place of `redrill run`.
     rerun: Option<Rerun>,
     /// When its programs end by themselves, once a run has had to find that out.
     own_ends: Arc<OnceLock<Result<OwnEnds, RunError>>>,
-}
-
-/// A client with the user's own code.
-#[derive(Clone, Debug)]
-struct TestClient {
-    name: String,
-    /// `None`: that of the drill's `[[program]]`, or the first one.
-    zone: Option<usize>,
-    program: Program,
 }
 
 impl Drill {
@@ -198,6 +188,7 @@ impl Drill {
             tries_repairs: true,
             clients: Vec::new(),
             script: None,
+            wants_real_time: false,
             has_file: true,
             rerun: None,
             own_ends: Arc::default(),
@@ -284,115 +275,9 @@ impl Drill {
     ) -> Result<ParsedDrill, InvalidDrill> {
         let mut parsed = self.servers.parse(file, overrides)?;
         for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
-            client::add(&mut parsed.scenario, &client.name, client.zone, given);
+            client.add_to(&mut parsed.scenario, given);
         }
         Ok(parsed)
-    }
-
-    /// Steers each run with your code: it causes faults, lets time pass, sends commands, and looks at the nodes. It is called
-    /// once per seed, when the cluster has formed. The drill's own steps and clients run beside it.
-    ///
-    /// ```
-    /// use std::time::Duration;
-    ///
-    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// let drill = redrill::Drill::parse("config.cluster-node-timeout = 2000")?;
-    /// let drill = drill.seeds(0..3).script(|cluster| {
-    ///     let old = cluster.master_of("orders");
-    ///     let partition = cluster.cut(&old)?;
-    ///     cluster.wait_for_failover()?;
-    ///     assert!(cluster.node("m2").view_of(&old).is_failed());
-    ///     partition.heal()?;
-    ///     cluster.advance(Duration::from_secs(5));
-    ///     assert!(cluster.node(&old).is_replica());
-    ///     Ok(())
-    /// });
-    /// drill.run()?.assert_valid();
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// The run fails if the code returns an error or panics. It is also judged like any other run. A second script runs after the
-    /// first.
-    ///
-    /// The drill ends when the code returns. If it has steps or a `duration`, it lasts at least as long as without the script. A
-    /// script may take an hour of simulated time, or the `duration` if that is longer. With `[weather]`, the duration is its limit.
-    #[must_use]
-    pub fn script(
-        mut self,
-        code: impl Fn(&SteeredCluster<'_>) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
-    ) -> Self {
-        let earlier = self.script.take();
-        self.script = Some(Script(Arc::new(move |cluster| {
-            if let Some(Script(earlier)) = &earlier {
-                earlier(cluster)?;
-            }
-            code(cluster)
-        })));
-        self
-    }
-
-    const fn has_user_code(&self) -> bool {
-        !self.clients.is_empty() || self.script.is_some()
-    }
-
-    /// Adds a client with your own code. It starts when the load of the drill starts, and runs in simulated time, in the
-    /// turmoil world or beside real servers. If the drill has a `[[program]]` with this name, its steps can name the client.
-    /// `code` is called once per seed, and again whenever a step starts the program again.
-    ///
-    /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
-    /// after the faults.
-    #[must_use]
-    pub fn client<F, R>(
-        self,
-        name: &str,
-        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
-    ) -> Self
-    where
-        F: Future<Output = R> + 'static,
-        R: ClientResult + 'static,
-    {
-        self.add_client(name, None, client::program(code))
-    }
-
-    /// Adds a client as [`Drill::client`] does, in a zone of the drill.
-    ///
-    /// # Panics
-    /// If the drill has no such zone.
-    #[must_use]
-    #[track_caller]
-    #[allow(clippy::panic, reason = "as an assertion, in a test")]
-    pub fn client_in<F, R>(
-        self,
-        zone: &str,
-        name: &str,
-        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
-    ) -> Self
-    where
-        F: Future<Output = R> + 'static,
-        R: ClientResult + 'static,
-    {
-        let zones = &self.scenario().cluster.zones;
-        let Some(index) = zones.iter().position(|known| known == zone) else {
-            panic!(
-                "the drill has no zone {zone:?}; it has {}",
-                zones.join(", ")
-            );
-        };
-        self.add_client(name, Some(index), client::program(code))
-    }
-
-    fn add_client(mut self, name: &str, zone: Option<usize>, program: Program) -> Self {
-        let given = self.servers.commands().len() + self.clients.len();
-        client::add(&mut self.loaded.scenario, name, zone, given);
-        self.world = WorldKind::Turmoil;
-        let name = name.to_owned();
-        self.clients.push(TestClient {
-            name,
-            zone,
-            program,
-        });
-        self
     }
 
     /// Sets the seeds to run. The default is one run with seed 0.

@@ -15,6 +15,8 @@ use toml::{Table, Value};
 use super::Drill;
 use crate::advice::repair::of_run;
 use crate::drill::InvalidDrill;
+use crate::real_time::reason::Reason;
+use crate::real_time::stage::Stage;
 use crate::run::RunDrillError;
 use crate::run::client::real_sockets;
 use crate::run::culprit::name_known_bugs;
@@ -53,6 +55,7 @@ struct Batch<'a> {
     invocation: Invocation,
     programs: Vec<Program>,
     scripted: Option<Arc<ScriptedDrill>>,
+    real_time: Option<Reason>,
     names_bugs: bool,
     tries_repairs: bool,
     each: Each<'a>,
@@ -103,7 +106,7 @@ impl Drill {
         is_stopped: IsStopped<'_>,
         each: Each<'_>,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
-        let batch = Batch::new(self, seeds.len() == 1, tries_repairs, each);
+        let batch = Batch::new(self, seeds.len() == 1, tries_repairs, each)?;
         let judged = in_parallel(seeds.len(), self.threads()?, |index| {
             let seed = seeds[index];
             if is_stopped() {
@@ -154,7 +157,7 @@ impl Drill {
         }
         let each: Each<'_> = &|seen| each(seen.run);
         let end = ScriptEnd::default();
-        Batch::new(self, depth >= Depth::Cause, depth == Depth::Repair, each)
+        Batch::new(self, depth >= Depth::Cause, depth == Depth::Repair, each)?
             .judge(seed, ScriptedRun { run, end })
             .map(Some)
     }
@@ -192,6 +195,24 @@ impl Drill {
         }
     }
 
+    fn scripted(&self, scenario: &Scenario) -> Option<Arc<ScriptedDrill>> {
+        let mut scripted = ScriptedDrill::new(
+            self.script.clone()?,
+            scenario.clone(),
+            self.keys_with_clients(),
+            self.servers.clone(),
+        );
+        scripted.waits_for_programs = !self.functions().is_empty();
+        Some(Arc::new(scripted))
+    }
+
+    pub(crate) fn why_real_time(&self) -> Result<Option<Reason>, RunError> {
+        if self.functions().is_empty() {
+            return Ok(None);
+        }
+        Reason::find(self.wants_real_time)
+    }
+
     /// Parses another text for the same servers and clients.
     fn parse_whole(&self, text: String) -> Result<Scenario, InvalidDrill> {
         let file = crate::drill::DrillFile::new("drill.toml", "drill", text);
@@ -200,30 +221,26 @@ impl Drill {
 }
 
 impl<'a> Batch<'a> {
-    fn new(drill: &'a Drill, is_single: bool, tries_repairs: bool, each: Each<'a>) -> Self {
-        let scripted = drill.script.clone().map(|script| {
-            let (scenario, keys) = (drill.scenario().clone(), drill.keys_with_clients());
-            Arc::new(ScriptedDrill::new(
-                script,
-                scenario,
-                keys,
-                drill.servers.clone(),
-            ))
-        });
-        Self {
+    fn new(
+        drill: &'a Drill,
+        is_single: bool,
+        tries_repairs: bool,
+        each: Each<'a>,
+    ) -> Result<Self, RunError> {
+        if drill.used_world() == WorldKind::Event && !drill.clients.is_empty() {
+            return Err(RunError::NeedsSockets);
+        }
+        Ok(Self {
             drill,
             invocation: drill.invocation(),
-            programs: drill
-                .clients
-                .iter()
-                .map(|client| client.program.clone())
-                .collect(),
-            scripted,
+            programs: drill.tasks(),
+            scripted: drill.scripted(drill.scenario()),
+            real_time: drill.why_real_time()?,
             // Only the event world repeats a run in almost no time.
             names_bugs: is_single && drill.used_world() == WorldKind::Event,
             tries_repairs,
             each,
-        }
+        })
     }
 
     fn run(&self, seed: u64) -> Result<RunSummary, RunError> {
@@ -231,7 +248,14 @@ impl<'a> Batch<'a> {
         let guard = has_clients
             .then(|| real_sockets::guard(self.drill.scenario()))
             .transpose()?;
-        let mut ended = self.simulate(seed);
+        let setup = Setup {
+            programs: &self.programs,
+            ..Setup::in_world(self.drill.used_world())
+        };
+        let mut ended = match self.real_time {
+            Some(reason) => self.run_in_real_time(seed, &setup, reason)?,
+            None => self.simulate(seed, &setup),
+        };
         let refusal = guard
             .and_then(|guard| guard.refused())
             .map(real_sockets::refusal);
@@ -249,6 +273,10 @@ impl<'a> Batch<'a> {
         let scenario = whole.map_or(drill.scenario(), |whole| &whole.scenario);
         let explain = |summary: &mut RunSummary| {
             summary.client_errors.splice(..0, end.failure.clone());
+            summary.assumed.splice(..0, end.notes.clone());
+            if !drill.functions().is_empty() {
+                advise_on_unfinished(summary);
+            }
             if let Some(whole) = whole {
                 whole.advise(summary);
             }
@@ -269,25 +297,57 @@ impl<'a> Batch<'a> {
         })
     }
 
-    fn simulate(&self, seed: u64) -> ScriptedRun {
-        let (drill, programs) = (self.drill, &self.programs);
-        let world = drill.used_world();
-        let setup = Setup {
-            programs,
-            ..Setup::in_world(world)
-        };
-        let ScriptedRun { run, end } = match &self.scripted {
-            Some(scripted) => scripted.run(seed, &setup, &|text| drill.parse_whole(text)),
-            None => ScriptedRun {
-                run: redrill_sim::run_programs(drill.scenario(), seed, world, programs),
-                end: ScriptEnd::default(),
+    fn run_in_real_time(
+        &self,
+        seed: u64,
+        setup: &Setup<'_>,
+        reason: Reason,
+    ) -> Result<ScriptedRun, RunError> {
+        let (drill, world) = (self.drill, setup.world);
+        let stage = Stage::new(drill.scenario(), seed, world, &drill.functions(), reason).map_err(
+            |error| RunError::World {
+                world,
+                why: format!("the nodes get no real ports: {error}"),
             },
+        )?;
+        let placement = &stage.placement;
+        let mut ended = stage.run(setup, |setup| match drill.scripted(&stage.scenario) {
+            Some(scripted) => scripted.run(seed, setup, &|text| {
+                Ok(placement.apply(drill.parse_whole(text)?))
+            }),
+            None => ScriptedRun::without_script(&stage.scenario, seed, setup),
+        });
+        ended.end.notes = [vec![reason.note()], stage.notes()].concat();
+        Ok(ended)
+    }
+
+    fn simulate(&self, seed: u64, setup: &Setup<'_>) -> ScriptedRun {
+        let drill = self.drill;
+        let ScriptedRun { run, end } = match &self.scripted {
+            Some(scripted) => scripted.run(seed, setup, &|text| drill.parse_whole(text)),
+            None => ScriptedRun::without_script(drill.scenario(), seed, setup),
         };
         let run = run.and_then(|mut run| {
-            add_own_ends(&mut run, drill.scenario(), &setup, &drill.own_ends)?;
+            add_own_ends(&mut run, drill.scenario(), setup, &drill.own_ends)?;
             Ok(run)
         });
         ScriptedRun { run, end }
+    }
+}
+
+/// The words about a program that did not get to its end name an option of the command.
+fn advise_on_unfinished(summary: &mut RunSummary) {
+    for program in summary.measures.iter().flat_map(|run| &run.programs) {
+        let own = summary
+            .unknowns
+            .iter_mut()
+            .find(|words| program.unknown.as_ref() == Some(words));
+        if let Some(words) = own.filter(|_| program.cut_short && program.succeeded > 0) {
+            *words += &format!(
+                "\n  In Rust, use .set(\"duration=...\"), or end a script with cluster.wait_for_program({:?})",
+                program.name
+            );
+        }
     }
 }
 

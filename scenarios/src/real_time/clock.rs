@@ -56,6 +56,10 @@ impl Clock {
         }
     }
 
+    pub(super) fn was_late(&self) -> bool {
+        self.latest > TOLERATED
+    }
+
     /// What a reader of the results should know about the clocks.
     pub fn note(&self) -> Option<String> {
         let mut notes = Vec::new();
@@ -66,7 +70,7 @@ impl Clock {
                 self.speed
             ));
         }
-        if self.latest > TOLERATED {
+        if self.was_late() {
             notes.push(format!(
                 "The simulation was up to {} ms late: this machine is too slow for this speed.",
                 self.latest.as_millis()

@@ -3,4 +3,8 @@
 pub(crate) mod clock;
 pub mod gateway;
 pub(crate) mod ports;
+pub(crate) mod reason;
+pub(crate) mod stage;
+mod stand_in;
+mod started;
 mod tunnel;

@@ -7,6 +7,7 @@ pub(crate) mod finished;
 pub(crate) mod judge;
 pub mod memory;
 pub(crate) mod outcome;
+pub(crate) mod program;
 pub(crate) mod servers;
 pub(crate) mod shard;
 

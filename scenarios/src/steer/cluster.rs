@@ -14,7 +14,7 @@ use super::views::{NodeView, number_of};
 use super::{Failover, Session};
 
 /// How often a wait tests its condition.
-const LOOK_EVERY_US: u64 = 10_000;
+pub(super) const LOOK_EVERY_US: u64 = 10_000;
 
 /// The cluster of a run, as the code of [`Drill::script`](crate::Drill::script) sees it.
 ///
@@ -24,7 +24,7 @@ const LOOK_EVERY_US: u64 = 10_000;
 /// | --- | --- |
 /// | cause a fault | [`crash`](Self::crash), [`cut`](Self::cut), [`stall`](Self::stall), or any [`step`](Self::step) |
 /// | send a command | [`command`](Self::command) |
-/// | let time pass | [`advance`](Self::advance), [`wait_for_failover`](Self::wait_for_failover), [`wait_until_healthy`](Self::wait_until_healthy), [`wait_until`](Self::wait_until) |
+/// | let time pass | [`advance`](Self::advance), [`wait_for_failover`](Self::wait_for_failover), [`wait_until_healthy`](Self::wait_until_healthy), [`wait_for_program`](Self::wait_for_program), [`wait_until`](Self::wait_until) |
 /// | look | [`master_of`](Self::master_of), [`replicas_of`](Self::replicas_of), [`node`](Self::node), [`nodes`](Self::nodes), [`is_healthy`](Self::is_healthy) |
 /// | keep the run as a file | [`drill`](Self::drill) |
 pub struct SteeredCluster<'a> {
@@ -84,7 +84,7 @@ impl<'a> SteeredCluster<'a> {
 
 /// Time.
 impl SteeredCluster<'_> {
-    /// The simulated time since the script began.
+    /// The simulated time since the drill began.
     ///
     /// ```
     /// # redrill::Drill::parse("config.cluster-node-timeout = 1000")?.script(|cluster| {

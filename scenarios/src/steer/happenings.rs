@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use redrill_node::{Fact, NodeId};
-use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, ProcessChange, Record};
+use redrill_sim::trace::{
+    ClientNumber, Event, FaultEvent, FaultSource, NodeNumber, ProcessChange, Record,
+};
 
 /// A replica has replaced its master.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -35,6 +37,10 @@ pub(super) struct Happenings {
     /// The faults that cut links now, with their sentences.
     pub(super) cuts: BTreeMap<FaultSource, String>,
     pub(super) paused: BTreeSet<NodeNumber>,
+    /// The clients that have finished an operation.
+    pub(super) at_work: BTreeSet<ClientNumber>,
+    /// The programs that have ended, and were not started again.
+    pub(super) ended: BTreeSet<ClientNumber>,
     /// Those that are no [`Failover`] yet.
     pub(super) promotions: Vec<Promotion>,
 }
@@ -42,7 +48,9 @@ pub(super) struct Happenings {
 impl Happenings {
     pub(super) fn read(&mut self, records: &[Record]) {
         for record in &records[self.records_read..] {
-            if record.event.data().is_none() {
+            if let Event::Operation(operation) = &record.event {
+                self.at_work.insert(operation.client);
+            } else if record.event.data().is_none() {
                 self.note(record);
             }
         }
@@ -55,6 +63,14 @@ impl Happenings {
             self.note_fault(at_us, fault);
         } else if let Event::FaultMissed { step, why, .. } = &record.event {
             self.missed.entry(*step).or_insert_with(|| why.clone());
+        } else if let Event::ProgramEnded { client, .. } = record.event {
+            self.ended.insert(client);
+        } else if let Event::ProgramChanged {
+            client,
+            change: ProcessChange::Started,
+        } = record.event
+        {
+            self.ended.remove(&client);
         } else if let Event::Process { node, change } = record.event {
             if matches!(change, ProcessChange::Stalled(_)) {
                 self.paused.insert(node);

@@ -6,6 +6,7 @@
 mod cluster;
 mod error;
 mod happenings;
+mod programs;
 mod reader;
 mod reply;
 pub(crate) mod script;

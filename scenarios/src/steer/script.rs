@@ -53,6 +53,8 @@ pub(crate) struct ScriptedDrill {
     transcript: Transcript,
     reader: StepReader,
     length: Length,
+    /// Otherwise the first fault of the script would hit them while they connect.
+    pub(crate) waits_for_programs: bool,
 }
 
 /// How long a drill with a script lasts.
@@ -72,11 +74,22 @@ pub(crate) struct ScriptedRun {
     pub(crate) end: ScriptEnd,
 }
 
+impl ScriptedRun {
+    pub(crate) fn without_script(scenario: &Scenario, seed: u64, setup: &Setup<'_>) -> Self {
+        Self {
+            run: run_steered(scenario, seed, setup, &mut |controls| controls.finish()),
+            end: ScriptEnd::default(),
+        }
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct ScriptEnd {
     /// `None` if the cluster did not form.
     pub(crate) whole: Option<WholeDrill>,
     pub(crate) failure: Option<String>,
+    /// What limits the result, and is not in the event log.
+    pub(crate) notes: Vec<String>,
 }
 
 /// The drill with the steps of the script.
@@ -131,6 +144,7 @@ impl ScriptedDrill {
             reader: StepReader::new(&transcript, servers),
             transcript,
             length,
+            waits_for_programs: false,
         }
     }
 
@@ -179,6 +193,9 @@ impl ScriptedDrill {
             failovers_seen: 0,
             disturbed_at: Duration::ZERO,
         });
+        if self.waits_for_programs {
+            cluster.wait_until_programs_work();
+        }
         let returned = panics::catch_with_place(|| (self.script.0)(&cluster));
         let mut steered = cluster.into_inner();
         let mut why = match returned {
@@ -322,6 +339,15 @@ impl Steered<'_> {
             );
         }
         Ok(written)
+    }
+
+    /// The numbers and names of the user's own clients.
+    pub(super) fn programs(&self) -> Vec<(u16, String)> {
+        let clients = (0..).zip(&self.drill.scenario.workload.clients);
+        clients
+            .filter(|(_, client)| client.is_program)
+            .map(|(number, client)| (number, client.name.clone()))
+            .collect()
     }
 
     pub(super) fn patience_us(&self) -> u64 {

@@ -1,5 +1,6 @@
 //! The user's own clients: how they are judged, and what steps do to them.
 
+mod functions;
 mod hunts;
 mod limits;
 mod real_sockets;

@@ -34,6 +34,9 @@ pub type Respond<'a> = &'a mut dyn FnMut(u64, &[u8]) -> Option<Vec<u8>>;
 /// Leads a run. It gets the controls at time 0.
 pub type Steer<'a> = &'a mut dyn FnMut(Controls<'_>) -> Finished;
 
+/// Looks at a run before each tick, and may block until it is time for that.
+pub type Pace = Rc<dyn Fn(&Controls<'_>)>;
+
 /// The world of a run, and the programs of the user that run in it.
 #[derive(Clone, Copy)]
 pub struct Setup<'a> {
@@ -44,6 +47,8 @@ pub struct Setup<'a> {
     pub takes_requests: bool,
     /// Turns the Unix time at which a run with this seed begins into another one, ms.
     pub move_epoch: Option<&'a dyn Fn(i64) -> i64>,
+    /// Unlike a [`Steer`], it also sees the end of the run, and the run without faults.
+    pub pace: Option<&'a Pace>,
 }
 
 impl Setup<'_> {
@@ -55,6 +60,7 @@ impl Setup<'_> {
             programs: &[],
             takes_requests: false,
             move_epoch: None,
+            pace: None,
         }
     }
 
@@ -95,6 +101,7 @@ pub struct Controls<'a> {
     /// False only at the moment at which the cluster has formed.
     is_directors_turn: bool,
     failure: Option<Failure<String>>,
+    pub(super) pace: Option<Pace>,
 }
 
 /// A run that is over. Only [`Controls::finish`] makes one.
@@ -117,6 +124,7 @@ impl<'a> Controls<'a> {
             addresses,
             is_directors_turn: true,
             failure: None,
+            pace: None,
         }
     }
 
@@ -141,7 +149,12 @@ impl<'a> Controls<'a> {
                     break;
                 }
             }
-            self.machines.work(&mut self.director, until_us)?;
+            let mut limit_us = until_us;
+            if let Some(pace) = &self.pace {
+                pace(self);
+                limit_us = limit_us.min(self.now_us() + TICK_US);
+            }
+            self.machines.work(&mut self.director, limit_us)?;
             self.is_directors_turn = true;
         }
         Ok(())

@@ -50,7 +50,8 @@ pub fn catch_with_place<T>(work: impl FnOnce() -> T) -> Result<T, Panic> {
     })
 }
 
-fn describe(payload: &dyn Any, place: Option<&Location<'_>>) -> Panic {
+#[must_use]
+pub fn describe(payload: &dyn Any, place: Option<&Location<'_>>) -> Panic {
     let text = payload.downcast_ref::<&str>().copied();
     let text = text.or_else(|| payload.downcast_ref::<String>().map(String::as_str));
     Panic {

@@ -61,7 +61,7 @@ pub enum RunError {
     /// A `[[program]]` of the drill has neither a command nor async code.
     #[doc(hidden)]
     #[error(
-        "nothing runs as the program `{0}` of the drill. Add --client COMMAND, or in Rust .client({0:?}, ...)"
+        "nothing runs as the program `{0}` of the drill. Add --client COMMAND, or in Rust .program({0:?}, ...) or .client({0:?}, ...)"
     )]
     NoCode(String),
     /// The simulation itself failed.
@@ -228,6 +228,10 @@ fn run_once(
         clients: scenario.workload.clients.len() as u16,
     };
     let passwords = passwords::of(scenario, &plan);
+    let steer: Steer<'_> = &mut |mut controls| {
+        controls.pace = setup.pace.cloned();
+        steer(controls)
+    };
     let ended = match world {
         WorldKind::Event if !programs.is_empty() => return Err(RunError::NeedsSockets.into()),
         WorldKind::Event => worlds::event::run(scenario, &plan, hosts, steer),

@@ -28,7 +28,7 @@ const AFTER_SUITE_MS: u64 = 5_000;
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ProgramHuntError {
-    #[error("the drill has no client of yours. Add one with .client(...)")]
+    #[error("the drill has no client of yours. Add one with .program(...) or .client(...)")]
     NoProgram,
     /// The file of regressions cannot be read or written.
     #[error("{0}")]
@@ -45,7 +45,8 @@ impl From<RegressionsError> for ProgramHuntError {
 }
 
 impl Drill {
-    /// Searches for faults with which the clients of [`Drill::client`] fail, as `redrill hunt --client` does. It tries
+    /// Searches for faults with which the code of [`Drill::program`] or [`Drill::client`] fails, as
+    /// `redrill hunt --client` does. It tries
     /// this number of drills. The smallest drill of each failure is added to the file of `regressions`, whose drills for
     /// these clients run first.
     ///
@@ -69,6 +70,9 @@ impl Drill {
             found.report = drill.and_then(|drill| drill.write_report(case.seed));
         }
         found.repetitions().for_each(|words| warnings::show(&words));
+        if let Ok(Some(reason)) = self.why_real_time() {
+            warnings::show(&reason.note());
+        }
         Ok(found)
     }
 }

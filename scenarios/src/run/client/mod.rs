@@ -28,6 +28,10 @@ pub use self::redis::v1::{RedisConnection, RedisStream};
 pub struct Cluster(ClusterAccess);
 
 /// What the code of a client may return: nothing, or a `Result`. An error fails the run.
+#[diagnostic::on_unimplemented(
+    message = "this code must return `()` or a `Result`, not `{Self}`",
+    note = "in `Drill::program`, run async code on its runtime: `Runtime::new().unwrap().block_on(...)`"
+)]
 pub trait ClientResult {
     /// The error as text; `None` if there is none.
     fn into_error(self) -> Option<String>;
@@ -36,6 +40,22 @@ pub trait ClientResult {
 impl ClientResult for () {
     fn into_error(self) -> Option<String> {
         None
+    }
+}
+
+/// Stable Rust can name the type of an endless loop only as what a function returns.
+#[doc(hidden)]
+pub trait Returns {
+    type Output;
+}
+
+impl<T> Returns for fn() -> T {
+    type Output = T;
+}
+
+impl ClientResult for <fn() -> ! as Returns>::Output {
+    fn into_error(self) -> Option<String> {
+        self
     }
 }
 

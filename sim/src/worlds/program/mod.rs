@@ -25,6 +25,8 @@ use tokio::time::Instant;
 
 pub use client_stream::{ClientStream, Replies};
 pub use host::{connect, resolve};
+pub use processes::{check_tracer, variables};
+pub use redrill_process::Role;
 
 /// What a program returns: an error fails the run.
 pub type ProgramFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;

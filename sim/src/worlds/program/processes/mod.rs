@@ -12,6 +12,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use redrill_process::Launch;
 use redrill_tracer::{Host, Tracer};
 
 use crate::director::plan::Plan;
@@ -107,7 +108,7 @@ impl<'a> Processes<'a> {
         launch.environment.extend(added);
         let (tracer, folder) = match &mut self.traced {
             Some(traced) => traced,
-            none => none.insert(new_tracer(self.plan)?),
+            none => none.insert(new_tracer(self.plan.epoch_ms, self.plan.streams.seed())?),
         };
         // A program that starts again draws other random numbers.
         self.restarts += u32::from(self.connections.add(client));
@@ -205,19 +206,34 @@ impl<'a> Processes<'a> {
     }
 }
 
-fn new_tracer(plan: &Plan) -> Result<(Tracer, RunFolder), String> {
+/// Starts a program under the tracer, and kills it before it runs.
+///
+/// # Errors
+/// Why this machine cannot trace it.
+pub fn check_tracer(launch: &Launch) -> Result<(), String> {
+    if !redrill_process::is_supported() {
+        return Err("simulated time needs Linux on x86-64".to_owned());
+    }
+    let (mut tracer, _folder) = new_tracer(0, 0)?;
+    tracer
+        .start(0, launch, 0)
+        .map_err(|error| error.to_string())
+}
+
+fn new_tracer(epoch_ms: i64, seed: u64) -> Result<(Tracer, RunFolder), String> {
     let folder = RunFolder::new().map_err(folder_error)?;
     let host = Host {
         folder: folder.path().to_owned(),
-        epoch_ms: plan.epoch_ms,
+        epoch_ms,
         ip: PROGRAM_IP,
-        seed: plan.streams.seed(),
+        seed,
     };
     Ok((Tracer::new(host).map_err(folder_error)?, folder))
 }
 
 /// How a program finds its cluster.
-fn variables(
+#[must_use]
+pub fn variables(
     scenario: &Scenario,
     plan: &Plan,
     addresses: &Addresses,

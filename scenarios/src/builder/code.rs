@@ -1,0 +1,266 @@
+//! The user's code in a drill: programs, async clients and scripts.
+
+use std::error::Error;
+use std::sync::Arc;
+
+use redrill_sim::WorldKind;
+use redrill_sim::program::Program;
+use redrill_sim::scenario::Scenario;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::Drill;
+use crate::run::client::{self, ClientResult, Cluster};
+use crate::run::program::{Function, ProgramCluster};
+use crate::steer::SteeredCluster;
+use crate::steer::script::Script;
+
+/// Linux takes no variable above 128 KiB.
+const VALUE_BYTES: usize = 100_000;
+
+/// A client with the user's own code.
+#[derive(Clone, Debug)]
+pub(super) struct TestClient {
+    name: String,
+    /// `None`: that of the drill's `[[program]]`, or the first one.
+    zone: Option<usize>,
+    code: Code,
+}
+
+#[derive(Clone, Debug)]
+enum Code {
+    Task(Program),
+    Function(Function),
+}
+
+impl TestClient {
+    /// `given` other programs have their code already.
+    pub(super) fn add_to(&self, scenario: &mut Scenario, given: usize) {
+        client::add(scenario, &self.name, self.zone, given);
+        if let Code::Function(function) = &self.code {
+            function.add_to(scenario);
+        }
+    }
+}
+
+impl Drill {
+    /// Runs your unmodified code as a client. It may use any Redis library, threads and its own runtime: its sockets, clock and
+    /// random numbers are simulated. Where that is impossible, it runs in [real time](Self::real_time).
+    ///
+    /// ```
+    /// # mod shop {
+    /// # pub fn run(url: &str) -> std::io::Result<()> {
+    /// #     use std::io::{Read, Write};
+    /// #     let mut node = std::net::TcpStream::connect(&url["redis://".len()..])?;
+    /// #     node.write_all(b"DBSIZE\r\n")?;
+    /// #     node.read(&mut [0; 99]).map(drop)
+    /// # }
+    /// # }
+    /// redrill::Drill::parse("config.cluster-node-timeout = 2000")?
+    ///     .program("shop", |cluster| shop::run(cluster.url()))
+    ///     .script(|cluster| {
+    ///         cluster.crash("m1")?;
+    ///         cluster.wait_for_failover()?;
+    ///         Ok(())
+    ///     })
+    ///     .seeds(0..3)
+    ///     .run()?
+    ///     .assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// For each seed, `code` runs in a new process of the test program. **Nothing else of the test runs there**, so it cannot
+    /// capture variables, and shares no memory with the test. [`Self::program_with`] gives it a value.
+    ///
+    /// The run fails if the code returns an error, panics on any thread, or does not work again after the faults. When the drill
+    /// is over, the process gets `SIGTERM`, see [`ProgramCluster::is_over`]. Limits such as `write-gap` are about each
+    /// program, unless they name a client.
+    #[must_use]
+    pub fn program<R: ClientResult + 'static>(
+        self,
+        name: &str,
+        code: fn(ProgramCluster) -> R,
+    ) -> Self {
+        self.add_client(name, None, Code::Function(Function::new(code)))
+    }
+
+    /// As [`Self::program`], and the code gets a copy of `value`.
+    ///
+    /// ```
+    /// for retries in [1, 5] {
+    ///     let drill = redrill::Drill::parse("")?.program_with("shop", retries, |cluster, retries| {
+    ///         println!("{retries} retries with {}", cluster.url());
+    ///     });
+    /// }
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// If the value cannot be written as JSON of up to 100 kB.
+    #[must_use]
+    #[track_caller]
+    #[allow(clippy::panic, reason = "as an assertion, in a test")]
+    pub fn program_with<V, R>(self, name: &str, value: V, code: fn(ProgramCluster, V) -> R) -> Self
+    where
+        V: Serialize + DeserializeOwned + 'static,
+        R: ClientResult + 'static,
+    {
+        let json = match serde_json::to_string(&value) {
+            Ok(json) if json.len() <= VALUE_BYTES => json,
+            Ok(_) => panic!(
+                "the value for {name} has more than {VALUE_BYTES} bytes. Pass the path of a file instead"
+            ),
+            Err(error) => panic!("the value for {name} cannot be written as JSON: {error}"),
+        };
+        self.add_client(name, None, Code::Function(Function::with_value(json, code)))
+    }
+
+    /// Runs the code of [`Self::program`] in real time, on real ports of loopback. Then it also reaches other services there, but
+    /// a seed does not repeat. redrill does this by itself under a debugger, and on other machines than Linux on x86-64.
+    ///
+    /// ```
+    /// # mod shop {
+    /// # pub fn run(url: &str) -> std::io::Result<()> {
+    /// #     use std::io::{Read, Write};
+    /// #     let mut node = std::net::TcpStream::connect(&url["redis://".len()..])?;
+    /// #     node.write_all(b"DBSIZE\r\n")?;
+    /// #     node.read(&mut [0; 99]).map(drop)
+    /// # }
+    /// # }
+    /// let drill = redrill::Drill::parse("duration = '1s'")?.real_time();
+    /// drill.program("shop", |cluster| shop::run(cluster.url())).run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub const fn real_time(mut self) -> Self {
+        self.wants_real_time = true;
+        self
+    }
+
+    /// Steers each run with your code: it causes faults, lets time pass, sends commands, and looks at the nodes. It is called
+    /// once per seed, when the cluster has formed and its [programs](Self::program) have begun to work.
+    /// The drill's own steps and clients run beside it.
+    ///
+    /// ```
+    /// use std::time::Duration;
+    ///
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let drill = redrill::Drill::parse("config.cluster-node-timeout = 2000")?;
+    /// let drill = drill.seeds(0..3).script(|cluster| {
+    ///     let old = cluster.master_of("orders");
+    ///     let partition = cluster.cut(&old)?;
+    ///     cluster.wait_for_failover()?;
+    ///     assert!(cluster.node("m2").view_of(&old).is_failed());
+    ///     partition.heal()?;
+    ///     cluster.advance(Duration::from_secs(5));
+    ///     assert!(cluster.node(&old).is_replica());
+    ///     Ok(())
+    /// });
+    /// drill.run()?.assert_valid();
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// The run fails if the code returns an error or panics. It is also judged like any other run. A second script runs after the
+    /// first.
+    ///
+    /// The drill ends when the code returns. If it has steps or a `duration`, it lasts at least as long as without the script. A
+    /// script may take an hour of simulated time, or the `duration` if that is longer. With `[weather]`, the duration is its limit.
+    #[must_use]
+    pub fn script(
+        mut self,
+        code: impl Fn(&SteeredCluster<'_>) -> Result<(), Box<dyn Error>> + Send + Sync + 'static,
+    ) -> Self {
+        let earlier = self.script.take();
+        self.script = Some(Script(Arc::new(move |cluster| {
+            if let Some(Script(earlier)) = &earlier {
+                earlier(cluster)?;
+            }
+            code(cluster)
+        })));
+        self
+    }
+
+    pub(super) const fn has_user_code(&self) -> bool {
+        !self.clients.is_empty() || self.script.is_some()
+    }
+
+    /// Adds async code that takes its connections from [`Cluster`]. Code that opens them itself needs [`Self::program`].
+    /// It starts when the load of the drill starts, and runs in simulated time, in the
+    /// turmoil world or beside real servers. If the drill has a `[[program]]` with this name, its steps can name the client.
+    /// `code` is called once per seed, and again whenever a step starts the program again.
+    ///
+    /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
+    /// after the faults.
+    #[must_use]
+    pub fn client<F, R>(
+        self,
+        name: &str,
+        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = R> + 'static,
+        R: ClientResult + 'static,
+    {
+        self.add_client(name, None, Code::Task(client::program(code)))
+    }
+
+    /// Adds a client as [`Drill::client`] does, in a zone of the drill.
+    ///
+    /// # Panics
+    /// If the drill has no such zone.
+    #[must_use]
+    #[track_caller]
+    #[allow(clippy::panic, reason = "as an assertion, in a test")]
+    pub fn client_in<F, R>(
+        self,
+        zone: &str,
+        name: &str,
+        code: impl Fn(Cluster) -> F + Send + Sync + 'static,
+    ) -> Self
+    where
+        F: Future<Output = R> + 'static,
+        R: ClientResult + 'static,
+    {
+        let zones = &self.scenario().cluster.zones;
+        let Some(index) = zones.iter().position(|known| known == zone) else {
+            panic!(
+                "the drill has no zone {zone:?}; it has {}",
+                zones.join(", ")
+            );
+        };
+        self.add_client(name, Some(index), Code::Task(client::program(code)))
+    }
+
+    fn add_client(mut self, name: &str, zone: Option<usize>, code: Code) -> Self {
+        let client = TestClient {
+            name: name.to_owned(),
+            zone,
+            code,
+        };
+        client.add_to(
+            &mut self.loaded.scenario,
+            self.servers.commands().len() + self.clients.len(),
+        );
+        self.clients.push(client);
+        self.world = WorldKind::Turmoil;
+        self.own_ends = Arc::default();
+        self
+    }
+
+    pub(super) fn functions(&self) -> Vec<&Function> {
+        let own = self.clients.iter().filter_map(|client| match &client.code {
+            Code::Function(function) => Some(function),
+            Code::Task(_) => None,
+        });
+        own.collect()
+    }
+
+    pub(super) fn tasks(&self) -> Vec<Program> {
+        let own = self.clients.iter().filter_map(|client| match &client.code {
+            Code::Task(task) => Some(task.clone()),
+            Code::Function(_) => None,
+        });
+        own.collect()
+    }
+}

@@ -1,0 +1,51 @@
+//! What the process of a function runs in place of `main`.
+
+use std::io::{self, Write};
+use std::panic::PanicHookInfo;
+
+use redrill_hooks::sockets::confine_process;
+use redrill_sim::panics;
+
+use super::ProgramCluster;
+
+/// The variable with the value of `Drill::program_with`, as JSON.
+pub(super) const VALUE: &str = "REDRILL_VALUE";
+
+/// Only in real time: the variable with the real port for each port of a node, as JSON.
+pub(crate) const REDIRECTS: &str = "REDRILL_REDIRECTS";
+
+/// As in any Rust program.
+const FAILED: i32 = 1;
+const PANICKED: i32 = 101;
+
+/// Returns the exit code.
+pub(super) fn main(code: &dyn Fn(ProgramCluster, &str) -> Option<String>) -> i32 {
+    std::panic::set_hook(Box::new(exit_on_panic));
+    let variable = |name: &str| std::env::var(name).unwrap_or_default();
+    if let Ok(redirects) = serde_json::from_str(&variable(REDIRECTS)) {
+        confine_process(redirects);
+        std::thread::spawn(exit_with_test);
+    }
+    let Some(error) = code(ProgramCluster::of_process(&variable), &variable(VALUE)) else {
+        return 0;
+    };
+    print(&format!("Error: {error}\n"));
+    FAILED
+}
+
+/// A worker that panics must fail the test, although nothing may ever join its thread or task.
+fn exit_on_panic(panic: &PanicHookInfo<'_>) {
+    let panic = panics::describe(panic.payload(), panic.location());
+    print(&format!("panic: {}\n  at {}\n", panic.text, panic.place));
+    std::process::exit(PANICKED);
+}
+
+/// The test holds the other end of our standard input, until it ends or is killed.
+fn exit_with_test() {
+    let _ = io::copy(&mut io::stdin(), &mut io::sink());
+    std::process::exit(FAILED);
+}
+
+fn print(text: &str) {
+    let _ = io::stderr().write_all(text.as_bytes());
+}

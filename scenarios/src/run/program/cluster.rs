@@ -1,0 +1,101 @@
+//! What the function of a program gets.
+
+use std::fmt;
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use redrill_hooks::signals::note_termination;
+
+/// The cluster of a run, as the code of [`Drill::program`](crate::Drill::program) sees it. Any thread or task can have a copy.
+#[derive(Clone, Copy)]
+pub struct ProgramCluster(&'static Shared);
+
+struct Shared {
+    url: String,
+    addresses: String,
+    seed: u64,
+    /// Otherwise it is a thread of the test, which gets no signal.
+    is_process: bool,
+    is_over: AtomicBool,
+    has_asked: Once,
+}
+
+/// Without the password in the URL.
+impl fmt::Debug for ProgramCluster {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter
+            .debug_struct("ProgramCluster")
+            .field("addresses", &self.addresses())
+            .finish_non_exhaustive()
+    }
+}
+
+impl ProgramCluster {
+    /// The URL of one node, such as `redis://127.0.0.1:7005`, with the password of the drill.
+    #[must_use]
+    pub fn url(&self) -> &'static str {
+        &self.0.url
+    }
+
+    /// The URLs of all nodes, or that of the drill's Service.
+    #[must_use]
+    pub fn urls(&self) -> Vec<String> {
+        let login = self
+            .url()
+            .trim_end_matches(|letter| letter != '@' && letter != '/');
+        self.addresses()
+            .iter()
+            .map(|address| format!("{login}{address}"))
+            .collect()
+    }
+
+    /// The same as `host:port`.
+    #[must_use]
+    pub fn addresses(&self) -> Vec<&'static str> {
+        self.0.addresses.split(',').collect()
+    }
+
+    /// Whether the drill is over. Code that has called this must then return within 30 s, and can check its data first. Other
+    /// code is ended by `SIGTERM`.
+    #[must_use]
+    pub fn is_over(&self) -> bool {
+        self.0.has_asked.call_once(|| {
+            if self.0.is_process {
+                // If this fails, the signal ends the process, and the result says so.
+                let _ = note_termination(&self.0.is_over);
+            }
+        });
+        self.0.is_over.load(Ordering::Relaxed)
+    }
+
+    /// The seed of the run.
+    #[must_use]
+    pub const fn seed(&self) -> u64 {
+        self.0.seed
+    }
+
+    pub(super) fn of_process(variable: &dyn Fn(&str) -> String) -> Self {
+        Self::new(variable, true)
+    }
+
+    pub(crate) fn of_thread(variable: &dyn Fn(&str) -> String) -> Self {
+        Self::new(variable, false)
+    }
+
+    fn new(variable: &dyn Fn(&str) -> String, is_process: bool) -> Self {
+        Self(Box::leak(Box::new(Shared {
+            url: variable("REDRILL_URL"),
+            addresses: variable("REDRILL_NODES"),
+            seed: variable("REDRILL_SEED").parse().unwrap_or_default(),
+            is_process,
+            is_over: AtomicBool::new(false),
+            has_asked: Once::new(),
+        })))
+    }
+
+    /// Tells a thread that the drill is over. Returns whether its code asks for that.
+    pub(crate) fn end(&self) -> bool {
+        self.0.is_over.store(true, Ordering::Relaxed);
+        self.0.has_asked.is_completed()
+    }
+}

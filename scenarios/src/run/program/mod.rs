@@ -1,0 +1,102 @@
+//! A function of a test that runs as a process, like the program of `--client`.
+
+mod child;
+mod cluster;
+
+use std::ffi::OsString;
+use std::fmt;
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+
+use redrill_hooks::entry;
+use redrill_sim::program::Role;
+use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::servers::Launch;
+use serde::de::DeserializeOwned;
+
+pub(crate) use self::child::REDIRECTS;
+pub use self::cluster::ProgramCluster;
+use super::client::ClientResult;
+
+/// Returns its error.
+type Call = dyn Fn(ProgramCluster) -> Option<String> + Send + Sync + RefUnwindSafe;
+
+#[derive(Clone)]
+pub(crate) struct Function {
+    pub(crate) launch: Launch,
+    /// Runs it in this process, for a debugger.
+    pub(crate) call: Arc<Call>,
+}
+
+/// Without the environment, which may have secrets.
+impl fmt::Debug for Function {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Function")
+    }
+}
+
+impl Function {
+    pub(crate) fn new<R: ClientResult + 'static>(code: fn(ProgramCluster) -> R) -> Self {
+        let main =
+            |code: fn(ProgramCluster) -> R| child::main(&|cluster, _| code(cluster).into_error());
+        Self {
+            launch: launch(entry::address(main, code), ""),
+            call: Arc::new(move |cluster| code(cluster).into_error()),
+        }
+    }
+
+    /// `value` is JSON.
+    pub(crate) fn with_value<V: DeserializeOwned + 'static, R: ClientResult + 'static>(
+        value: String,
+        code: fn(ProgramCluster, V) -> R,
+    ) -> Self {
+        let main = |code| child::main(&|cluster, value| call_with::<V, R>(code, cluster, value));
+        Self {
+            launch: launch(entry::address(main, code), &value),
+            call: Arc::new(move |cluster| call_with(code, cluster, &value)),
+        }
+    }
+
+    /// Lets the last client run it. That moves before the programs that are no processes, as the worlds expect.
+    pub(crate) fn add_to(&self, scenario: &mut Scenario) {
+        let clients = &mut scenario.workload.clients;
+        let of_workload = clients.iter().filter(|client| !client.is_program).count();
+        clients[of_workload + scenario.processes.len()..].rotate_right(1);
+        scenario.processes = scenario
+            .processes
+            .iter()
+            .chain([&self.launch])
+            .cloned()
+            .collect();
+        scenario.limit_each_program();
+    }
+}
+
+fn call_with<V: DeserializeOwned, R: ClientResult>(
+    code: fn(ProgramCluster, V) -> R,
+    cluster: ProgramCluster,
+    value: &str,
+) -> Option<String> {
+    match serde_json::from_str(value) {
+        Ok(value) => code(cluster, value).into_error(),
+        Err(error) => Some(format!("its value cannot be read back from JSON: {error}")),
+    }
+}
+
+fn launch(address: String, value: &str) -> Launch {
+    // A backtrace in an error takes simulated time, so a seed would not repeat with another `RUST_BACKTRACE`.
+    let added = [
+        (entry::VARIABLE, &*address),
+        (child::VALUE, value),
+        ("RUST_LIB_BACKTRACE", "0"),
+    ];
+    let added = added.map(|(name, value)| (OsString::from(name), OsString::from(value)));
+    let name = std::env::args_os().next().unwrap_or_default();
+    Launch {
+        program: entry::program().unwrap_or_else(|_| name.clone().into()),
+        arguments: vec![name],
+        environment: std::env::vars_os().chain(added).collect(),
+        folder: ".".into(),
+        role: Role::Program,
+    }
+}

@@ -1,0 +1,270 @@
+//! `Drill::program`: a function of the test as a process, in simulated and in real time.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{sleep, spawn};
+use std::time::{Duration, Instant};
+
+use redrill::{Drill, Outcome, ProgramCluster};
+
+use super::real_sockets::RealServer;
+
+const PAUSE: Duration = Duration::from_millis(50);
+const SECOND: Duration = Duration::from_secs(1);
+
+fn one_master(keys: &str) -> Drill {
+    Drill::parse(&format!(
+        "cluster = {{ masters = 1, replicas-per-master = 0 }}\n{keys}"
+    ))
+    .unwrap()
+}
+
+fn send(address: &str, command: &str) -> io::Result<String> {
+    let mut stream = TcpStream::connect(address)?;
+    stream.write_all(format!("{command}\r\n").as_bytes())?;
+    let mut reply = String::new();
+    BufReader::new(stream).read_line(&mut reply)?;
+    Ok(reply.trim().to_owned())
+}
+
+fn write(cluster: ProgramCluster) {
+    let _ = send(cluster.addresses()[0], "SET orders 1");
+    sleep(PAUSE);
+}
+
+fn work(cluster: ProgramCluster) {
+    while !cluster.is_over() {
+        write(cluster);
+    }
+}
+
+/// In simulated time, and then in real time.
+fn both(drill: Drill) -> [Outcome; 2] {
+    let outcomes = [drill.clone(), drill.real_time()].map(|drill| drill.run().unwrap());
+    let says_so = outcomes
+        .each_ref()
+        .map(|outcome| outcome.to_string().contains("a seed does not repeat"));
+    assert_eq!(says_so, [false, true]);
+    outcomes
+}
+
+#[track_caller]
+fn fails_with(outcome: &Outcome, parts: &[&str]) {
+    let text = outcome.to_string();
+    assert!(
+        !outcome.passed() && parts.iter().all(|part| text.contains(part)),
+        "{text}"
+    );
+}
+
+#[test]
+fn each_of_several_drills_runs_its_own_code_and_nothing_else_of_the_test() {
+    static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
+    HAS_BEGUN.store(true, Ordering::Relaxed);
+    for orders in [3, 8] {
+        let drill = one_master("").program_with("shop", orders, |cluster, orders: i64| {
+            assert!(!HAS_BEGUN.load(Ordering::Relaxed));
+            send(cluster.addresses()[0], &format!("SET orders {orders}"))
+        });
+        let drill = drill.script(move |cluster| {
+            cluster.wait_for_program("shop")?;
+            assert_eq!(cluster.command("m1", "GET orders")?, orders);
+            Ok(())
+        });
+        for outcome in both(drill) {
+            outcome.assert_valid();
+        }
+    }
+}
+
+#[test]
+fn a_panic_on_any_thread_shows_its_line_and_its_seed() {
+    let line = format!("at {}:{}:", file!(), line!() + 2);
+    let drill = one_master("duration = '1s'").program("shop", |cluster| {
+        spawn(|| panic!("no stock"));
+        work(cluster);
+    });
+    for outcome in both(drill.seed(7)) {
+        fails_with(&outcome, &["panic: no stock", &line, "REDRILL_SEED=7 "]);
+    }
+}
+
+#[test]
+fn a_check_after_the_drill_counts() {
+    let drill = one_master("duration = '1s'").program("shop", |cluster| {
+        work(cluster);
+        Err::<(), _>(send(cluster.addresses()[0], "EXISTS orders").unwrap())
+    });
+    for outcome in both(drill) {
+        fails_with(&outcome, &["Error: \":1\""]);
+    }
+}
+
+#[test]
+fn a_seed_repeats_with_threads_on_any_number_of_jobs() {
+    let drill = one_master("duration = '1s'")
+        .seeds(0..4)
+        .program("shop", |cluster| {
+            for worker in [(); 3].map(|()| spawn(move || work(cluster))) {
+                worker.join().unwrap();
+            }
+        });
+    let hashes = |jobs| -> Vec<_> {
+        let outcome = drill.clone().jobs(jobs).run().unwrap();
+        outcome
+            .assert_valid()
+            .summary
+            .runs
+            .iter()
+            .map(|run| run.trace_hash.unwrap())
+            .collect()
+    };
+    assert_eq!(hashes(1), hashes(2));
+}
+
+#[test]
+fn a_limit_is_about_each_program_and_a_step_hits_only_the_one_that_it_names() {
+    let drill = one_master("expect.write-gap = 'max < 2s'").program("shop", work);
+    let drill = drill
+        .client("task", |cluster| super::count(cluster, 100))
+        .program("mail", work);
+    let drill = drill.script(|cluster| {
+        cluster
+            .step("cut = 'mail'\nfor = '2500ms'")?
+            .wait_for_end()?;
+        cluster.advance(2 * SECOND);
+        Ok(())
+    });
+    for outcome in both(drill) {
+        fails_with(&outcome, &["write-gap max for mail"]);
+    }
+}
+
+#[test]
+fn steps_pause_kill_and_start_the_process() {
+    let drill = one_master("").program("shop", |cluster| -> io::Result<()> {
+        let node = cluster.addresses()[0];
+        send(node, "INCR starts")?;
+        let mut last = Instant::now();
+        while !cluster.is_over() {
+            sleep(PAUSE);
+            let before = std::mem::replace(&mut last, Instant::now());
+            if last - before > SECOND {
+                send(node, "SET was-paused 1")?;
+            }
+        }
+        Ok(())
+    });
+    let drill = drill.script(|cluster| {
+        for step in [
+            "stall = 'shop'\nfor = '2s'",
+            "crash = 'shop'\nrestart-after = '100ms'",
+        ] {
+            cluster.advance(SECOND);
+            cluster.step(step)?.wait_for_end()?;
+        }
+        cluster.advance(2 * SECOND);
+        assert_eq!(cluster.command("m1", "GET starts")?, 2);
+        assert_eq!(cluster.command("m1", "GET was-paused")?, 1);
+        Ok(())
+    });
+    for outcome in both(drill) {
+        outcome.assert_valid();
+    }
+}
+
+#[test]
+fn an_endless_loop_passes_but_a_program_that_lacked_time_does_not() {
+    let drill = one_master("duration = '1s'\nworkload.clients = []");
+    let endless = drill.clone().program("shop", |cluster| {
+        loop {
+            write(cluster);
+            sleep(SECOND);
+        }
+    });
+    for outcome in both(endless) {
+        assert!(
+            outcome
+                .assert_valid()
+                .to_string()
+                .contains("gave no verdict"),
+            "{outcome}"
+        );
+    }
+    let long = drill.program("shop", |cluster| (0..200).for_each(|_| write(cluster)));
+    fails_with(&long.run().unwrap(), &["wait_for_program(\"shop\")"]);
+}
+
+#[test]
+fn a_fixed_address_leads_to_its_node_and_not_to_the_real_server() {
+    let server = RealServer::new();
+    let drill =
+        server
+            .imported()
+            .program_with("shop", server.address().to_string(), |_, address| {
+                assert_eq!(send(&address, "SET orders 1").unwrap(), "+OK");
+            });
+    for outcome in both(drill) {
+        outcome.assert_valid();
+    }
+    assert!(!server.was_reached());
+}
+
+#[test]
+fn the_urls_have_the_password() {
+    let drill =
+        one_master("duration = '1s'\nconfig.requirepass = 'a/b@c'").program("shop", |cluster| {
+            let address = cluster.addresses()[0];
+            assert_eq!(cluster.url(), format!("redis://:a%2Fb%40c@{address}"));
+            assert_eq!(cluster.urls(), [cluster.url()]);
+            println!("it has the URL");
+            let mut stream = TcpStream::connect(address)?;
+            stream.write_all(b"AUTH a/b@c\r\nSET orders 1\r\n")?;
+            BufReader::new(stream).lines().nth(1).unwrap()
+        });
+    drill.run().unwrap().assert_valid();
+}
+
+/// What the test above prints with this variable, and whether it passes.
+fn rerun(variable: &str, value: &str, options: &[&str]) -> (String, bool) {
+    let output = Command::new(std::env::current_exe().unwrap())
+        .arg("the_urls_have_the_password")
+        .args(options)
+        .env(variable, value)
+        .output()
+        .unwrap();
+    (
+        String::from_utf8([output.stdout, output.stderr].concat())
+            .unwrap()
+            .replace('\n', " "),
+        output.status.success(),
+    )
+}
+
+#[test]
+fn a_green_test_shows_that_it_ran_in_real_time() {
+    for (way, warns) in [
+        ("simulated", false),
+        ("real-time", true),
+        ("debugger", true),
+    ] {
+        let (text, has_passed) = rerun("REDRILL_PROGRAMS", way, &[]);
+        assert!(
+            has_passed && text.contains("a seed does not repeat") == warns,
+            "{text}"
+        );
+    }
+    assert!(
+        rerun("REDRILL_PROGRAMS", "fast", &[])
+            .0
+            .contains("must be simulated, real-time or debugger")
+    );
+}
+
+#[test]
+fn a_repeated_seed_shows_what_the_program_prints() {
+    let (text, _) = rerun("REDRILL_SEED", "3", &["--nocapture"]);
+    assert!(text.contains("shop| it has the URL"), "{text}");
+}
