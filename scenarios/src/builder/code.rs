@@ -181,6 +181,24 @@ impl Drill {
         self
     }
 
+    /// As [`Self::script`], for code with another type of error, such as `anyhow::Result<()>`.
+    ///
+    /// ```
+    /// let drill = redrill::Drill::parse("")?.try_script(|cluster| -> anyhow::Result<()> {
+    ///     anyhow::ensure!(cluster.command("m1", "PING")? == "PONG");
+    ///     Ok(())
+    /// });
+    /// drill.run()?.assert_valid();
+    /// # anyhow::Ok(())
+    /// ```
+    #[must_use]
+    pub fn try_script<E: Into<Box<dyn Error>>>(
+        self,
+        code: impl Fn(&SteeredCluster<'_>) -> Result<(), E> + Send + Sync + 'static,
+    ) -> Self {
+        self.script(move |cluster| code(cluster).map_err(Into::into))
+    }
+
     pub(super) const fn has_user_code(&self) -> bool {
         !self.clients.is_empty() || self.script.is_some()
     }
