@@ -5,6 +5,16 @@ use std::fmt;
 use redrill_node::Reply as Sent;
 
 /// The reply of a node, with the types of RESP2. It can be compared with a text or a number, and prints as `redis-cli --raw` does.
+///
+/// ```
+/// # redrill::Drill::parse("")?.script(|cluster| {
+/// assert_eq!(cluster.command("m1", "INCR orders")?.as_i64(), Some(1));
+/// let reply = cluster.command("m1", "MGET orders {orders}:none")?;
+/// let values = reply.as_array().ok_or("no array")?;
+/// assert_eq!((values[0].as_str(), values[0].as_i64()), (Some("1"), Some(1)));
+/// assert!(values[1].is_nil() && values[1].as_i64().is_none());
+/// # Ok(()) }).run()?.assert_valid(); Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Reply {
@@ -19,6 +29,39 @@ pub enum Reply {
 }
 
 impl Reply {
+    #[must_use]
+    pub const fn is_nil(&self) -> bool {
+        matches!(self, Self::Nil)
+    }
+
+    #[must_use]
+    pub fn as_str(&self) -> Option<&str> {
+        if let Self::Text(text) = self {
+            Some(text)
+        } else {
+            None
+        }
+    }
+
+    /// Also for a text with a number, because `GET` gives a counter in that form.
+    #[must_use]
+    pub fn as_i64(&self) -> Option<i64> {
+        if let Self::Integer(number) = self {
+            Some(*number)
+        } else {
+            self.as_str()?.parse().ok()
+        }
+    }
+
+    #[must_use]
+    pub fn as_array(&self) -> Option<&[Self]> {
+        if let Self::Array(items) = self {
+            Some(items)
+        } else {
+            None
+        }
+    }
+
     pub(super) fn of(sent: Sent) -> Self {
         let text = |bytes: &[u8]| Self::Text(String::from_utf8_lossy(bytes).into_owned());
         match sent {
@@ -58,7 +101,7 @@ impl fmt::Display for Reply {
 
 impl PartialEq<&str> for Reply {
     fn eq(&self, other: &&str) -> bool {
-        matches!(self, Self::Text(text) if text == other)
+        self.as_str() == Some(other)
     }
 }
 
@@ -70,8 +113,6 @@ impl PartialEq<String> for Reply {
 
 impl PartialEq<i64> for Reply {
     fn eq(&self, other: &i64) -> bool {
-        // `GET` gives a counter as a text.
-        *self == Self::Integer(*other)
-            || matches!(self, Self::Text(text) if text.parse() == Ok(*other))
+        self.as_i64() == Some(*other)
     }
 }
