@@ -210,6 +210,20 @@ impl Drill {
     ///
     /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
     /// after the faults.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    ///
+    /// let drill = drill.client("shop", |cluster| async move {
+    ///     let mut m1 = cluster.connect(cluster.addresses()[0]).await?;
+    ///     m1.write_all(b"INCR orders\r\n").await?;
+    ///     m1.read_exact(&mut [0; 4]).await
+    /// });
+    /// drill.run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn client<F, R>(
         self,
@@ -224,6 +238,15 @@ impl Drill {
     }
 
     /// Adds a client as [`Drill::client`] does, in a zone of the drill.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// let drill = Drill::parse("cluster.zones = ['a', 'b', 'c']")?;
+    /// let drill = drill.client_in("b", "shop", |cluster| async move {
+    ///     cluster.connect(cluster.addresses()[0]).await
+    /// });
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Panics
     /// If the drill has no such zone.

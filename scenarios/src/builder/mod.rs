@@ -65,6 +65,12 @@ pub struct Drill {
 impl Drill {
     /// Reads a drill file. If there is no such file, takes the drill of the library with this name, as the command does.
     ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// Drill::from_file("drills/failover.toml")?.run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the file, or if the file cannot be read.
     pub fn from_file(path: impl AsRef<Path>) -> Result<Self, InvalidDrill> {
@@ -72,6 +78,13 @@ impl Drill {
     }
 
     /// Reads a drill as [`Drill::from_file`] does, and applies overrides, each written as `path=value`.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// let overrides = ["cluster.masters=5".to_owned()];
+    /// let drill = Drill::from_file_with("kill-master", &overrides)?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// As [`Drill::from_file`].
@@ -83,6 +96,13 @@ impl Drill {
     }
 
     /// As [`Drill::from_file_with`], for real servers. The drill may have directives that only their engine knows.
+    ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// let servers = RealServers::default().server("valkey-server")?;
+    /// let drill = Drill::from_file_on("drills/tls.toml", &[], servers)?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// As [`Drill::from_file`] and [`Drill::servers`].
@@ -111,6 +131,12 @@ impl Drill {
     }
 
     /// Reads the text of a drill.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// let drill = Drill::parse("step = [{ at = '1s', crash = 'm1' }]")?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the text.
@@ -198,6 +224,13 @@ impl Drill {
     /// Overrides a value of the drill, like `--set path=value` on the command line:
     /// `config.cluster-node-timeout=2000`.
     ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// let drill = drill.set("config.appendonly=yes")?.set("expect.write-gap=max < 6s")?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`InvalidDrill`] if the drill is not valid with this value.
     pub fn set(mut self, change: &str) -> Result<Self, InvalidDrill> {
@@ -206,6 +239,12 @@ impl Drill {
     }
 
     /// Takes the nodes, zones and settings from another drill, like `--cluster` on the command line.
+    ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// let drill = Drill::from_library("kill-master")?.on_cluster("production.toml")?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// [`InvalidDrill`] if the file cannot be read, or if the steps do not fit its cluster.
@@ -232,6 +271,14 @@ impl Drill {
     }
 
     /// As [`Drill::server`], with a server for each engine of the drill, or with modules.
+    ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// let servers = RealServers::default().server("redis-server")?.load_module("bloom.so")?;
+    /// drill.servers(servers)?.run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// [`InvalidDrill`] if an engine has no server, or if real servers cannot run this drill.
@@ -281,6 +328,13 @@ impl Drill {
     }
 
     /// Sets the seeds to run. The default is one run with seed 0.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// assert_eq!(drill.seeds(0..3).run()?.summary.seeds, [0, 1, 2]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn seeds(mut self, seeds: Range<u64>) -> Self {
         self.seeds = seeds;
@@ -288,12 +342,26 @@ impl Drill {
     }
 
     /// Sets a single seed to run.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// assert_eq!(drill.seed(17).run()?.summary.seeds, [17]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn seed(self, seed: u64) -> Self {
         self.seeds(seed..seed.saturating_add(1))
     }
 
     /// Sets the world that simulates the runs. The default is [`WorldKind::Event`].
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// drill.world(sim::WorldKind::Turmoil).run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn world(mut self, world: WorldKind) -> Self {
         self.world = world;
@@ -302,6 +370,13 @@ impl Drill {
     }
 
     /// Sets the number of threads. The default is one per core. The results do not depend on it.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// drill.seeds(0..4).jobs(1).run()?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn jobs(mut self, jobs: usize) -> Self {
         self.jobs = jobs;
@@ -309,6 +384,13 @@ impl Drill {
     }
 
     /// Warnings about settings that are valid but probably not intended.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// assert!(drill.warnings().is_empty(), "{:?}", drill.warnings());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn warnings(&self) -> &[Diagnostic] {
         &self.loaded.warnings
@@ -334,23 +416,50 @@ impl Drill {
     }
 
     /// The text of the drill file, without overrides.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// assert!(Drill::from_library("kill-master")?.text().contains("[[step]]"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn text(&self) -> &str {
         &self.file.text
     }
 
+    /// The drill as data, with its overrides and defaults.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// assert_eq!(drill.scenario().cluster.nodes[0].name, "m1");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn scenario(&self) -> &Scenario {
         &self.loaded.scenario
     }
 
     /// A plain-text description of the drill, as printed by `redrill check`.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// println!("{}", drill.describe());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn describe(&self) -> String {
         drill::describe::describe(&self.loaded.scenario)
     }
 
     /// The name of the drill as a part of file names: other characters than letters, digits, `-`, `_` and `.` become `-`.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// assert_eq!(Drill::parse("name = 'zone a'")?.file_name(), "zone-a");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn file_name(&self) -> String {
         crate::drill::text_file::file_name(&self.scenario().name)
@@ -358,6 +467,13 @@ impl Drill {
 
     /// What the cluster survives: a table with each node, host and zone that could fail, as printed by `redrill check`.
     /// It comes from short runs of the built-in nodes. Nodes with the same address share a host; `hosts` are further ones.
+    ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// println!("{}", drill.survival(&[])?);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// A host without a node.
@@ -372,6 +488,12 @@ impl Drill {
     }
 
     /// The drill as instructions for people, in Markdown. It runs all seeds, and sends nothing to any real server.
+    ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// std::fs::write("runbook.md", Drill::from_library("kill-master")?.runbook()?)?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// As [`Drill::run`].
@@ -410,6 +532,14 @@ impl Drill {
     ///
     /// The environment variable `REDRILL_SEED` selects a single seed.
     ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// let outcome = drill.run()?;
+    /// assert!(outcome.passed(), "{outcome}");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`RunDrillError`] if there is no seed or the scenario cannot be run. Failures within a run
     /// are part of the [`Outcome`].
@@ -419,6 +549,14 @@ impl Drill {
 
     /// Does the same as [`Drill::run`], and calls `each` for every finished run, on the thread that did the run and
     /// in any order.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// let outcome = drill.run_with(|run| println!("{} events", run.summary.events))?;
+    /// outcome.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// As [`Drill::run`].
@@ -434,6 +572,17 @@ impl Drill {
 
     /// Does the same as [`Drill::run_with`], but starts no more runs once `stop` is true. The outcome is that of the seeds that
     /// have finished, and inconclusive at best if some are missing.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// use std::sync::atomic::{AtomicBool, Ordering};
+    ///
+    /// let stop = AtomicBool::new(false);
+    /// let outcome = drill.seeds(0..9).jobs(1).run_until(&stop, |_| stop.store(true, Ordering::Relaxed))?;
+    /// assert_eq!(outcome.summary.runs.len(), 1);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// As [`Drill::run`].
@@ -469,6 +618,13 @@ impl Drill {
     /// are deterministic. So a program can run many seeds without keeping their event logs, and then
     /// run the interesting ones again to write their reports.
     ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// let runs = drill.run_again(&[3, 17], |run| assert!(run.report().is_some()))?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`RunDrillError`] if the scenario cannot be run.
     pub fn run_again(
@@ -498,6 +654,12 @@ impl Drill {
     }
 
     /// The command that runs all seeds.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// assert!(Drill::from_library("kill-master")?.command().starts_with("redrill run kill-master"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     #[must_use]
     pub fn command(&self) -> String {
         let seeds: Vec<u64> = self.seeds.clone().collect();
@@ -506,6 +668,13 @@ impl Drill {
 
     /// Starts the cluster without clients and faults, to find out whether its nodes can form one, and
     /// whether a run gets enough memory.
+    ///
+    /// ```
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// drill.set("cluster.formation=meet")?.check_formation()?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     ///
     /// # Errors
     /// [`RunDrillError`] with what the cluster still waited for.

@@ -50,6 +50,15 @@ impl Drill {
     /// this number of drills. The smallest drill of each failure is added to the file of `regressions`, whose drills for
     /// these clients run first.
     ///
+    /// ```no_run
+    /// # use redrill::*;
+    /// # let drill = Drill::parse("duration = '1s'")?;
+    /// # mod shop { pub fn run(_: &str) {} }
+    /// let drill = drill.program("shop", |cluster| shop::run(cluster.url()));
+    /// drill.hunt(26, "regressions.toml")?.assert_valid();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`ProgramHuntError`] if the drill cannot run, or the file cannot be used.
     pub fn hunt(
