@@ -6,6 +6,61 @@ use std::time::Duration;
 use proptest::prelude::*;
 use redrill::{Drill, NewDrill, NewStep};
 
+mod shop {
+    pub fn run(url: &str) -> redis::RedisResult<()> {
+        let client = redis::cluster::ClusterClient::new([url])?;
+        let mut redis = client.get_connection()?;
+        loop {
+            if let Err(error) = redis::cmd("INCR").arg("orders").exec(&mut redis) {
+                eprintln!("order not counted: {error}");
+                redis = client.get_connection().unwrap_or(redis);
+            }
+            std::thread::sleep(std::time::Duration::from_millis(50));
+        }
+    }
+}
+
+mod first_shop {
+    pub fn run(url: &str) -> redis::RedisResult<()> {
+        let client = redis::cluster::ClusterClient::new([url])?;
+        let mut redis = client.get_connection()?;
+        loop {
+            if let Err(error) = redis::cmd("INCR").arg("orders").exec(&mut redis) {
+                eprintln!("order not counted: {error}");
+            }
+            std::thread::sleep(std::time::Duration::from_millis(50));
+        }
+    }
+}
+
+#[test]
+fn the_shop_survives_a_killed_master() -> Result<(), Box<dyn Error>> {
+    let drill = Drill::from_file("cluster.toml")?
+        .set("expect.write-gap=max < 6s")?
+        .program("shop", |cluster| shop::run(cluster.url()))
+        .script(|cluster| {
+            cluster.crash("master-of:key:orders")?;
+            cluster.wait_for_failover()?;
+            cluster.advance(Duration::from_secs(5));
+            Ok(())
+        });
+    drill.seeds(0..5).run()?.assert_valid();
+    Ok(())
+}
+
+#[test]
+fn the_first_shop_stays_with_the_killed_master() {
+    let keys = "duration = '10s'\nconfig.cluster-node-timeout = 2000\nexpect.write-gap = 'max < 6s'\nstep = [{ at = '1s', crash = 'm1' }]";
+    let drill = Drill::parse(keys)
+        .unwrap()
+        .program("shop", |cluster| first_shop::run(cluster.url()));
+    let outcome = drill.run().unwrap().to_string();
+    assert!(
+        outcome.contains("write-gap for shop at least 9."),
+        "{outcome}"
+    );
+}
+
 #[test]
 fn a_master_that_was_cut_off_returns_as_a_replica() -> Result<(), Box<dyn Error>> {
     let drill = Drill::from_file("cluster.toml")?.script(|cluster| {
