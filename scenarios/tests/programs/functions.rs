@@ -125,6 +125,17 @@ fn a_seed_repeats_with_threads_on_any_number_of_jobs() {
 }
 
 #[test]
+fn tests_of_one_process_can_run_the_same_seed_at_once() {
+    let drill = one_master("duration = '1s'").program("shop", work);
+    let inner = drill.clone();
+    let outer = drill.script(move |_| {
+        inner.run()?.assert_valid();
+        Ok(())
+    });
+    outer.run().unwrap().assert_valid();
+}
+
+#[test]
 fn a_limit_is_about_each_program_and_a_step_hits_only_the_one_that_it_names() {
     let drill = one_master("expect.write-gap = 'max < 2s'").program("shop", work);
     let drill = drill

@@ -9,6 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
 use std::os::unix::net::{SocketAddr, UnixListener, UnixStream};
+use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::{fs, io};
 
@@ -58,10 +59,11 @@ struct Placeholder {
 }
 
 impl Objects {
-    pub(super) fn new() -> io::Result<Self> {
+    /// In a test, the thread of a run has seeded random numbers. So only its `folder` tells it from a run with the same seed.
+    pub(super) fn new(folder: &Path) -> io::Result<Self> {
         let name = format!(
             "redrill-{:016x}",
-            RandomState::new().hash_one(std::process::id())
+            RandomState::new().hash_one((std::process::id(), folder))
         );
         let listener = UnixListener::bind_addr(&SocketAddr::from_abstract_name(&name)?)?;
         listener.set_nonblocking(true)?;

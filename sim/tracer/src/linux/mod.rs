@@ -171,7 +171,7 @@ impl Tracer {
                 real: BTreeMap::new(),
                 seen: BTreeMap::new(),
             },
-            objects: Objects::new()?,
+            objects: Objects::new(&host.folder)?,
             sockets: net::Sockets::default(),
             timers: Timers::default(),
             schedule: schedule::Schedule::default(),
