@@ -7,6 +7,7 @@ mod rerun;
 pub(crate) mod seeds;
 pub(crate) mod warnings;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -696,12 +697,12 @@ impl Drill {
         if count == 0 || RUNS.check(count).is_err() {
             return Err(RunDrillError::NoSeeds(self.seeds.clone()));
         }
-        self.check_limited_clients()?;
+        self.check_client_names()?;
         Ok((self.seeds.clone().collect(), self.threads()?))
     }
 
     /// A test adds its clients after the drill was read, so only now do we know their names.
-    fn check_limited_clients(&self) -> Result<(), RunError> {
+    pub(crate) fn check_client_names(&self) -> Result<(), RunError> {
         let scenario = self.scenario();
         let names: Vec<&str> = scenario
             .workload
@@ -709,6 +710,15 @@ impl Drill {
             .iter()
             .map(|client| client.name.as_str())
             .collect();
+        let mut seen = BTreeSet::new();
+        // Drills with only async clients have always been free in their names.
+        if let Some(name) = names.iter().find(|name| !seen.insert(**name))
+            && !self.functions().is_empty()
+        {
+            return Err(RunError::Threads(format!(
+                "two clients are called {name:?}. Give each program its own name"
+            )));
+        }
         for subject in scenario.subjects().values() {
             if let Some(Clients::Named(name)) = &subject.clients
                 && !names.contains(&name.as_str())

@@ -136,6 +136,18 @@ fn tests_of_one_process_can_run_the_same_seed_at_once() {
 }
 
 #[test]
+fn two_programs_with_one_name_are_refused() {
+    let drill = one_master("").program("shop", work).program("shop", work);
+    assert!(
+        drill
+            .run()
+            .unwrap_err()
+            .to_string()
+            .contains("its own name")
+    );
+}
+
+#[test]
 fn a_limit_is_about_each_program_and_a_step_hits_only_the_one_that_it_names() {
     let drill = one_master("expect.write-gap = 'max < 2s'").program("shop", work);
     let drill = drill

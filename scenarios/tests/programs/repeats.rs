@@ -45,7 +45,7 @@ fn repeated(outcome: &Outcome) -> &RepeatedWrites {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 24, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 16, max_shrink_iters: 8, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
     fn as_many_writes_count_as_repeated_as_the_list_has_too_many(

@@ -8,6 +8,7 @@ use redrill_reports::measures::programs::{ProblemKind, ProgramResult};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::subject::Clients;
 
 use super::found::{line, quoted};
 use super::{ProgramHunt, Tactic, open_slot, programs_of};
@@ -68,7 +69,7 @@ impl ProgramHunt {
             .filter(|problem| problem.kind.is_failure());
         let repetition = program
             .repetition_as_problem()
-            .filter(|_| !meets_limits(scenario, run));
+            .filter(|_| !meets_limits(scenario, run, &program.name));
         let problem = own.or(repetition.as_ref())?;
         let (nodes, clients) = (
             scenario.cluster.nodes.iter(),
@@ -139,9 +140,17 @@ impl ProgramHunt {
 }
 
 /// A write that was possibly repeated leaves a limit undecided. That fails a test too.
-fn meets_limits(scenario: &Scenario, run: &RunSummary) -> bool {
+fn meets_limits(scenario: &Scenario, run: &RunSummary, program: &str) -> bool {
+    let mut limits = scenario.all_expectations();
+    limits.retain(|limit| {
+        let clients = scenario
+            .subjects()
+            .get(&limit.text)
+            .and_then(|subject| subject.clients.as_ref());
+        !matches!(clients, Some(Clients::Named(name)) if name != program)
+    });
     let measures: Vec<_> = run.measures.iter().collect();
-    let results = evaluate_all(&scenario.all_expectations(), &measures);
+    let results = evaluate_all(&limits, &measures);
     results
         .iter()
         .all(|result| result.outcome == ExpectationOutcome::Met)

@@ -102,6 +102,9 @@ impl ProgramHunt {
         if self.programs().is_empty() {
             return Err(ProgramHuntError::NoProgram);
         }
+        self.drill
+            .check_client_names()
+            .map_err(|error| ProgramHuntError::Run(error.to_string()))?;
         let mut search = Search::new(self, regressions);
         for index in (0..search.regressions.len()).take_while(|_| !is_stopped()) {
             search.repeat(index);

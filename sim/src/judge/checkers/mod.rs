@@ -31,7 +31,6 @@ mod crashes;
 mod current_epochs;
 mod data;
 mod defects;
-pub(super) mod descent;
 mod dual_masters;
 mod duties;
 mod election_delays;
@@ -71,6 +70,7 @@ pub mod slot_map;
 mod slots;
 mod state_file;
 mod successors;
+pub(super) mod survivors;
 #[cfg(test)]
 mod test_log;
 #[cfg(test)]

@@ -8,7 +8,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use super::{Executed, Fate};
-use crate::judge::checkers::descent::{Descent, ExecutionId};
+use crate::judge::checkers::survivors::{ExecutionId, survivors};
 use crate::log::attempt::{Attempt, End};
 use crate::log::trace::Trace;
 
@@ -32,7 +32,7 @@ pub enum Harm {
 pub enum Doubt {
     MayBeNew,
     MayBeIdempotent,
-    /// The log does not show whether both have changed the same data.
+    /// The log does not show whether the final data have both.
     MayNotAddUp,
 }
 
@@ -64,30 +64,31 @@ type Sends<'a> = BTreeMap<u64, Vec<&'a Fate<'a>>>;
 /// `fates` are those of one program. The certain ones come first, then the earlier ones.
 #[must_use]
 pub fn repeats<'a>(trace: &Trace, fates: &[&'a Fate<'a>]) -> Vec<Repeat<'a>> {
-    let descent = LazyCell::new(|| Descent::of(trace));
+    let survivors = LazyCell::new(|| survivors(trace));
+    let is_kept = |fate: &Fate<'_>| Some(survivors.as_ref()?.contains(&execution(fate)?));
     let mut found = Vec::new();
     for kind in by_kind(fates) {
         let is_routine = is_routine(&kind);
-        for (first, retry) in kind.values().flat_map(|same| retries(same, is_routine)) {
-            let both = execution(first).zip(execution(retry));
-            let add_up = both.and_then(|(one, other)| descent.add_up(one, other));
-            let Some(harm) =
-                Harm::of(first.attempt).filter(|_| add_up != Some(false) && !retry.is_lost)
-            else {
-                continue;
-            };
-            let doubts = [
-                add_up.is_none().then_some(Doubt::MayNotAddUp),
-                (harm == Harm::OfScript).then_some(Doubt::MayBeIdempotent),
-                is_routine.then_some(Doubt::MayBeNew),
-            ];
-            let doubt = doubts.into_iter().flatten().next();
-            found.push(Repeat {
-                first,
-                retry,
-                harm,
-                doubt,
-            });
+        for mut same in kind
+            .into_values()
+            .filter(|same| retries(same, is_routine).next().is_some())
+        {
+            same.retain(|fate| is_kept(fate) != Some(false));
+            found.extend(retries(&same, is_routine).filter_map(|(first, retry)| {
+                let harm = Harm::of(first.attempt)?;
+                let doubts = [
+                    is_kept(first).is_none().then_some(Doubt::MayNotAddUp),
+                    (harm == Harm::OfScript).then_some(Doubt::MayBeIdempotent),
+                    (is_routine || follows_reply(first, retry)).then_some(Doubt::MayBeNew),
+                ];
+                let doubt = doubts.into_iter().flatten().next();
+                Some(Repeat {
+                    first,
+                    retry,
+                    harm,
+                    doubt,
+                })
+            }));
         }
     }
     found.sort_by_key(|repeat| (repeat.doubt, repeat.first.sent_us));
@@ -136,10 +137,12 @@ fn retries<'a>(
         let from_us = given_up_us(first)?;
         let later = &same[index + 1..];
         let retry = later.get(later.partition_point(|next| next.sent_us < from_us))?;
-        let follows_reply =
-            first.attempt.end == End::Succeeded && first.attempt.ended_us <= Some(retry.sent_us);
-        (!(is_routine && follows_reply)).then_some((*first, *retry))
+        (!(is_routine && follows_reply(first, retry))).then_some((*first, *retry))
     })
+}
+
+fn follows_reply(first: &Fate<'_>, next: &Fate<'_>) -> bool {
+    first.attempt.end == End::Succeeded && first.attempt.ended_us <= Some(next.sent_us)
 }
 
 fn execution(fate: &Fate<'_>) -> Option<ExecutionId> {

@@ -161,8 +161,8 @@ fn a_connection_to_an_old_address_is_reset_only_if_a_host_has_that() {
         sockets.leave_address(1, is_reused);
         sockets.network.set_powered_off(1, false);
         sockets.write(client, b"GET", 1_000);
-        let (_, error) = breaks(&mut sockets, client).unwrap();
-        assert_eq!(error == TIMED_OUT, !is_reused);
+        let error = breaks(&mut sockets, client).map(|(_, error)| error);
+        assert_eq!(error, is_reused.then_some(RESET));
     }
 }
 
