@@ -1,12 +1,13 @@
 //! What clients saw: times without a successful operation.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 
+use super::waits::Waits;
 use super::{History, Length, NOTABLE_US, Span};
 
 /// Clients whose load is low or switched off do not notice an outage at once. If none of them sent
@@ -27,8 +28,7 @@ pub(crate) struct Clients {
     /// because they may have tried to connect.
     programs: Vec<ClientNumber>,
     routes: Routes,
-    /// When commands such as `BLPOP` have ended, with their slots. They are meant to wait.
-    blocking_ends: BTreeSet<(u64, u16)>,
+    waits: Waits,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -98,7 +98,7 @@ impl Clients {
         Self {
             writes: Vec::new(),
             reads: Vec::new(),
-            blocking_ends: BTreeSet::new(),
+            waits: Waits::default(),
             programs: programs.map(|(client, _)| client).collect(),
             routes: Routes::new(header.nodes.iter().map(|node| &node.slots)),
         }
@@ -121,12 +121,7 @@ impl Clients {
             });
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
-            self.blocking_ends.extend(
-                attempt
-                    .ended_us
-                    .zip(attempt.slot)
-                    .filter(|_| attempt.may_block),
-            );
+            self.waits.observe(attempt, record.at_us);
             for HeldUp { slot, is_write } in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
                     issued_us: record.at_us,
@@ -220,14 +215,11 @@ impl History<'_> {
             let streak = streaks
                 .entry(clients.routes.shard(operation.slot))
                 .or_insert(Streak::after(0));
-            let is_blocking = clients
-                .blocking_ends
-                .contains(&(operation.at_us, operation.slot));
-            streak.first_us = streak.first_us.min(if is_blocking {
-                operation.at_us
-            } else {
-                operation.issued_us
-            });
+            let lasted = Span::new(operation.issued_us, operation.at_us);
+            let waited = clients
+                .waits
+                .during(lasted, operation.slot, operation.is_ok);
+            streak.first_us = streak.first_us.min(waited.from_us);
             let from_us = streak
                 .first_us
                 .max(streak.since_success.from_us)
@@ -236,7 +228,7 @@ impl History<'_> {
                 *streak = Streak::after(operation.at_us);
             }
             (from_us < self.times.healed_us())
-                .then(|| self.times.length(Span::new(from_us, operation.at_us)))
+                .then(|| self.times.length(Span::new(from_us, waited.to_us)))
         });
         waits.max_by_key(|wait| wait.us)
     }

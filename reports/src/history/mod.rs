@@ -19,6 +19,7 @@ mod part;
 mod slots;
 mod status;
 mod time;
+mod waits;
 
 use redrill_sim::checkers::{ClusterModel, Findings};
 use redrill_sim::trace::{NodeNumber, Trace};

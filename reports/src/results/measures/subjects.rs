@@ -12,7 +12,7 @@ use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
 use super::{Measures, Value, count};
-use crate::history::{History, Length, Part};
+use crate::history::{History, Length, NOTABLE_US, Part};
 use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
 use crate::results::summary::measured;
 
@@ -39,6 +39,16 @@ impl Sample {
             .iter()
             .map(|value| value.value)
             .fold(f64::NEG_INFINITY, f64::max)
+    }
+
+    /// In a mean, a healthy program would hide another.
+    fn worst(mut self) -> Self {
+        let worst = self.values.into_iter().reduce(|one, other| Value {
+            value: one.value.max(other.value),
+            at_least: one.at_least || other.at_least,
+        });
+        self.values = worst.into_iter().collect();
+        self
     }
 
     fn joined(mut self, other: Self) -> Self {
@@ -109,7 +119,10 @@ impl Parts<'_> {
         let found = if subject.clients == Some(Clients::EachProgram) {
             let each = programs_for(self.trace, limit.measure, subject)
                 .map(|program| self.sample(limit, &program));
+            let has_one_value =
+                limit.measure.per() == Per::Run && limit.statistic != Statistic::Count;
             each.reduce(Sample::joined)
+                .map(|all| if has_one_value { all.worst() } else { all })
         } else {
             let part = self
                 .measured
@@ -157,6 +170,7 @@ fn programs_for(
 ) -> impl Iterator<Item = Subject> {
     let unfit = [
         (AnyMeasure::WriteUnavailability, false),
+        (AnyMeasure::LostAckedWrites, false),
         (AnyMeasure::ReadUnavailability, true),
     ];
     let part = part_of(trace, subject).unwrap_or_default();
@@ -247,6 +261,9 @@ impl MeasuredPart {
             .find_map(|(measure, wait)| wait.filter(|_| measure == limit.measure));
         let longer =
             wait.filter(|wait| wait.ms() > sample.highest() && limit.statistic != Statistic::Count);
+        // An ordinary latency decides a maximum, but would lower a median.
+        let longer =
+            longer.filter(|wait| wait.us >= NOTABLE_US || limit.statistic == Statistic::Max);
         sample.values.extend(longer.map(Value::from));
         sample
     }
