@@ -1,7 +1,8 @@
-//! Keeps a thread, and those that it starts, away from some real ports. Other tests of the same process can still use them.
+//! Keeps a thread, and those that it starts, away from some real ports. The other threads of the process can still use them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use crate::mark;
@@ -21,6 +22,7 @@ struct Ban {
     ports: BTreeSet<u16>,
     on_refusal: fn(SocketAddr),
     refused: OnceLock<SocketAddr>,
+    is_confined: AtomicBool,
 }
 
 pub struct Guard(Arc<Ban>);
@@ -43,11 +45,17 @@ impl Guard {
             ports,
             on_refusal,
             refused: OnceLock::new(),
+            is_confined: AtomicBool::new(false),
         });
         bans.by_mark.insert(free, Arc::clone(&ban));
         bans.last_mark = free;
         mark::set(free);
         Some(Self(ban))
+    }
+
+    /// Also refuses all other hosts. That is not reported.
+    pub fn confine(&self) {
+        self.0.is_confined.store(true, Ordering::Relaxed);
     }
 
     /// The first address.
@@ -59,11 +67,17 @@ impl Guard {
 
 pub(crate) fn refuses(to: SocketAddr) -> bool {
     let own = Some(mark::get()).filter(|mark| *mark != 0);
-    let ban = own.and_then(|mark| bans().by_mark.get(&mark).cloned());
-    let Some(ban) = ban.filter(|ban| ban.ports.contains(&to.port())) else {
+    let Some(ban) = own.and_then(|mark| bans().by_mark.get(&mark).cloned()) else {
         return false;
     };
+    if !ban.ports.contains(&to.port()) {
+        return ban.is_confined.load(Ordering::Relaxed) && !is_local(to);
+    }
     ban.refused.get_or_init(|| to);
     (ban.on_refusal)(to);
     true
+}
+
+pub(crate) const fn is_local(to: SocketAddr) -> bool {
+    to.ip().to_canonical().is_loopback() || to.ip().is_unspecified()
 }

@@ -69,7 +69,7 @@ fn redirect(to: SocketAddr) -> Result<Option<u16>, c_int> {
     };
     match redirects.get(&to.port()) {
         Some(port) if to.is_ipv4() => Ok(Some(*port)),
-        None if to.ip().to_canonical().is_loopback() || to.ip().is_unspecified() => Ok(None),
+        None if guard::is_local(to) => Ok(None),
         Some(_) | None => Err(libc::ENETUNREACH),
     }
 }

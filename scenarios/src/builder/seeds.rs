@@ -248,6 +248,9 @@ impl<'a> Batch<'a> {
         let guard = has_clients
             .then(|| real_sockets::guard(self.drill.scenario()))
             .transpose()?;
+        if let (Some(guard), Some(Reason::Debugger)) = (&guard, self.real_time) {
+            guard.confine();
+        }
         let setup = Setup {
             programs: &self.programs,
             ..Setup::in_world(self.drill.used_world())

@@ -223,14 +223,24 @@ fn listen(
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
+    let announced: Vec<u16> = first.iter().flatten().map(SocketAddr::port).collect();
     let count = first.len() * listeners.len();
     let (addresses, mut watched) = watch::channel(first);
     let (bound, mut all_bound) = watch::channel(0);
     for (ports, tunnels) in listeners {
-        for (node, &port) in ports.iter().enumerate() {
+        // A node can take the address of another, with its port.
+        let real: Arc<BTreeMap<u16, u16>> = Arc::new(
+            announced
+                .iter()
+                .copied()
+                .zip(ports.iter().copied())
+                .collect(),
+        );
+        for node in 0..ports.len() {
+            let real = Arc::clone(&real);
             runtime.spawn(run_port(
                 move |all: &NodeAddresses| all[node],
-                move |address| SocketAddr::new(address.ip(), port),
+                move |address| SocketAddr::new(address.ip(), real[&address.port()]),
                 watched.clone(),
                 tunnels.clone(),
                 bound.clone(),

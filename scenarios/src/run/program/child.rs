@@ -1,7 +1,7 @@
 //! What the process of a function runs in place of `main`.
 
 use std::io::{self, Write};
-use std::panic::PanicHookInfo;
+use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
 use redrill_hooks::sockets::confine_process;
 use redrill_sim::panics;
@@ -26,11 +26,16 @@ pub(super) fn main(code: &dyn Fn(ProgramCluster, &str) -> Option<String>) -> i32
         confine_process(redirects);
         std::thread::spawn(exit_with_test);
     }
-    let Some(error) = code(ProgramCluster::of_process(&variable), &variable(VALUE)) else {
-        return 0;
-    };
-    print(&format!("Error: {error}\n"));
-    FAILED
+    let cluster = ProgramCluster::of_process(&variable);
+    // The code may replace our hook.
+    match catch_unwind(AssertUnwindSafe(|| code(cluster, &variable(VALUE)))) {
+        Ok(None) => 0,
+        Ok(Some(error)) => {
+            print(&format!("Error: {error}\n"));
+            FAILED
+        }
+        Err(_) => PANICKED,
+    }
 }
 
 /// A worker that panics must fail the test, although nothing may ever join its thread or task.
