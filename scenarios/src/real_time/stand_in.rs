@@ -1,4 +1,4 @@
-//! The program in the simulation that stands for a function outside of it. It carries its connections, and ends with it.
+//! A simulated client that starts a function outside of the simulation, proxies its connections, and returns its result.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -13,7 +13,7 @@ use super::conductor::Steering;
 /// Why the clients have failed, if the user says so at the end.
 pub(super) type Failure = watch::Sender<Option<String>>;
 
-/// The program in the simulation that stands for all clients.
+/// The simulated client that proxies the connections of all real clients.
 pub(super) fn program(failure: Failure) -> (Tunnels, Program) {
     let (tunnels, gateway) = Gateway::new();
     let gateway = Arc::new(gateway);
