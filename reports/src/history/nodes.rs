@@ -144,7 +144,9 @@ impl Nodes {
         self.announcements.observe(model, record);
         let event = &record.event;
         if let Event::Node { node, fact } = event {
-            if changes_service(fact) && self.get(*node).is_some() {
+            let may_lose_quorum = matches!(fact, Fact::PossiblyFailing { .. })
+                && model.node(*node).is_some_and(|now| !now.state_ok);
+            if (changes_service(fact) || may_lose_quorum) && self.get(*node).is_some() {
                 self.changed.insert(*node);
             }
         } else if event.update_unreachable(&mut self.unreachable) {

@@ -58,7 +58,16 @@ impl Nodes {
         before: Option<Cause>,
     ) -> Option<Cause> {
         let now = model.node(node)?;
-        let is_silent = |voter| !model.connectivity.are_connected(node, voter);
+        let lacks_coverage = matches!(
+            now.state_why,
+            Some(StateReason::SlotOwnerFailed | StateReason::SlotUnowned)
+        );
+        // That reason holds until the node notices that more masters are gone.
+        let is_silent = |voter| {
+            let peer = now.view.peer(voter);
+            !model.connectivity.are_connected(node, voter)
+                && (!lacks_coverage || peer.suspected || peer.failed)
+        };
         Some(if !model.connectivity.is_running(node) {
             now.pause.map_or(Cause::Dead, Cause::Stalled)
         } else if !now.view.votes(node) {
@@ -77,10 +86,11 @@ impl Nodes {
             return now.refusals.paused.then_some(Cause::WritesPaused);
         } else if lacks_quorum(model, node, is_silent) {
             Cause::NoQuorum
+        } else if lacks_coverage {
+            Cause::NoCoverage
         } else {
             // A node gives its reason only when its state changes.
             match now.state_why {
-                Some(StateReason::SlotOwnerFailed | StateReason::SlotUnowned) => Cause::NoCoverage,
                 Some(StateReason::Minority)
                     if before == Some(Cause::NoQuorum)
                         || before.is_none()
