@@ -32,6 +32,8 @@ pub(crate) struct Elections {
     /// Whether the cluster state became ok.
     pub(super) states: ByNode<bool>,
     pub(crate) links: ByNode<MasterLink>,
+    /// The master that a replica began to follow.
+    pub(super) followed: ByNode<Option<NodeNumber>>,
     /// Replicas that moved to an orphaned master.
     pub(crate) migrations: Vec<Migration>,
     /// When replicas accepted a manual failover, and the step that asked for it.
@@ -119,6 +121,8 @@ pub(crate) struct Migration {
 pub(crate) enum MasterLink {
     /// The replica's process started.
     Started,
+    /// As a master, it forgets when it last had a link.
+    Promoted,
     SyncStarted,
     /// It has received the data of its master, and loads them.
     Loading,
@@ -162,6 +166,7 @@ impl Elections {
         let mut link = |link| self.links.add(node, at_us, link);
         match fact {
             Fact::Started { .. } => link(MasterLink::Started),
+            Fact::ElectionWon { .. } => link(MasterLink::Promoted),
             Fact::SyncStarted { .. } => link(MasterLink::SyncStarted),
             Fact::FullResyncDone { .. } | Fact::PartialResyncDone { .. } => {
                 link(MasterLink::Synced)
@@ -179,13 +184,21 @@ impl Elections {
             Fact::FailoverUnable { why } if *why == FailoverObstacle::DataAge => {
                 self.old_data.add(node, at_us, ())
             }
-            Fact::Role { replica_of, why } if *why == RoleChange::ReplicaMigration => {
-                self.migrations.push(Migration {
-                    at_us,
-                    replica: node,
-                    from: model.node(node).and_then(|now| now.replica_of),
-                    to: replica_of.and_then(|master| model.number(master)),
-                });
+            Fact::Role {
+                replica_of: Some(master),
+                why,
+            } => {
+                let to = model.number(*master);
+                self.followed.add(node, at_us, to);
+                if *why == RoleChange::ReplicaMigration {
+                    let from = model.node(node).and_then(|now| now.replica_of);
+                    self.migrations.push(Migration {
+                        at_us,
+                        replica: node,
+                        from,
+                        to,
+                    });
+                }
             }
             _ => {}
         }
@@ -267,21 +280,25 @@ impl Elections {
         }
     }
 
-    pub(crate) fn always_has_quorum(&self, span: Span) -> bool {
+    fn without_quorum(&self, span: Span) -> impl Iterator<Item = (Span, Masters)> {
         self.masters
             .during(span)
-            .all(|(_, masters)| masters.quorum.is_met())
+            .filter(|(_, masters)| !masters.quorum.is_met())
+    }
+
+    /// The longest part of a span in which the same masters were left, and were no quorum.
+    pub(crate) fn longest_without_quorum(&self, span: Span) -> Option<(Span, Masters)> {
+        self.without_quorum(span)
+            .max_by_key(|(part, _)| part.length_us())
     }
 
     /// The masters that were left, if they were no quorum for most of a span.
     pub(crate) fn missing_quorum(&self, span: Span) -> Option<Masters> {
-        let missing = || {
-            self.masters
-                .during(span)
-                .filter(|(_, masters)| !masters.quorum.is_met())
-        };
-        let total_us: u64 = missing().map(|(part, _)| part.length_us()).sum();
-        let (_, longest) = missing().max_by_key(|(part, _)| part.length_us())?;
+        let total_us: u64 = self
+            .without_quorum(span)
+            .map(|(part, _)| part.length_us())
+            .sum();
+        let (_, longest) = self.longest_without_quorum(span)?;
         (2 * total_us > span.length_us()).then_some(longest)
     }
 }

@@ -71,7 +71,16 @@ impl History<'_> {
     pub(crate) fn obstacle(&self, absence: &Absence, until_us: u64) -> Option<Obstacle> {
         let span = Span::new(absence.span.from_us, until_us);
         let log = &self.elections;
-        if absence.replicas.is_empty() {
+        let replicas = absence.replicas.iter().copied().filter(|replica| {
+            let followed = log
+                .followed
+                .during(*replica, span.until(until_us.saturating_sub(1)));
+            followed
+                .last()
+                .is_none_or(|(_, master)| *master == Some(absence.node))
+        });
+        let count = replicas.clone().count();
+        if count == 0 {
             let mut before = log
                 .migrations
                 .iter()
@@ -83,7 +92,6 @@ impl History<'_> {
         if let Some(masters) = log.missing_quorum(span) {
             return Some(Obstacle::NoQuorum(masters));
         }
-        let replicas = absence.replicas.iter().copied();
         if replicas
             .clone()
             .all(|replica| self.absent(replica, span).is_some())
@@ -101,7 +109,7 @@ impl History<'_> {
         }
         let unfit = replicas.filter_map(|replica| Some((replica, self.unfit(replica, span)?)));
         let unfit: Vec<_> = unfit.collect();
-        if unfit.len() == absence.replicas.len() {
+        if unfit.len() == count {
             Some(Obstacle::Replicas(unfit))
         } else if !self.trace.header.has(Evidence::Drill) {
             // Log files can lack lines, so their silence proves nothing.
@@ -234,6 +242,7 @@ impl History<'_> {
         let last = |wanted| links.iter().rposition(|(_, link)| *link == wanted);
         let emptied = [
             MasterLink::Started,
+            MasterLink::Promoted,
             MasterLink::Loading,
             MasterLink::Refused,
         ]

@@ -226,7 +226,9 @@ impl Group<'_> {
         let has_waited = absence
             .as_ref()
             .is_some_and(|absence| nodes.reaches_timeout(absence.span.until(at_us)))
-            && elections.always_has_quorum(Span::new(from_us, at_us));
+            && elections
+                .longest_without_quorum(Span::new(from_us, at_us))
+                .is_none();
         if has_waited {
             text += &format!(
                 ", after the cluster-node-timeout of {}",

@@ -125,7 +125,9 @@ fn trouble(
         MasterLink::SyncStarted => "was still in a sync",
         MasterLink::Loading => "was loading a full sync",
         MasterLink::Refused => "could not read the snapshot of its master",
-        MasterLink::Started | MasterLink::Lost | MasterLink::Synced => "had no replication link",
+        MasterLink::Started | MasterLink::Promoted | MasterLink::Lost | MasterLink::Synced => {
+            "had no replication link"
+        }
     };
     let restart = nodes
         .absence_at(replica, lost_us.saturating_sub(1))
