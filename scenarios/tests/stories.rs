@@ -71,6 +71,33 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
 }
 
 #[test]
+fn a_story_names_a_second_step_only_if_that_has_mattered() {
+    let crash = "{ at = '2s', crash = 'm1' }";
+    for (steps, has_mattered) in [
+        (format!("{crash}, {{ at = '3s', run = 'CLUSTER FAILOVER FORCE', on = 'r1' }}"), true),
+        (format!("{crash}, {{ at = '3s', run = 'PING', on = 'r1' }}"), false),
+        (format!("{crash}, {{ after = 'Start of election', stall = 'm2', for = '2s' }}"), true),
+        ("{ at = '1s', crash = ['m1', 'm2'] }, { at = '9s', stall = 'm3', for = '20ms' }".to_owned(), false),
+        ("{ at = '5s', run = 'CLUSTER FAILOVER TAKEOVER', on = 'r1' }, { at = '1s', degrade = { between = ['m1', 'r1'], delay = '+400ms' } }".to_owned(), true),
+    ] {
+        let outcome = drill(&format!("step = [{steps}]")).simulate(&|_| ()).unwrap();
+        let story = outcome.summary.measures()[0].stories()[0].to_string();
+        assert_eq!(story.contains("Step 2: "), has_mattered, "{steps}\n{story}");
+    }
+}
+
+#[test]
+fn a_stalled_voter_stops_other_shards_only_after_the_node_timeout() {
+    for (stall, is_blamed) in [("2s", false), ("20s", true)] {
+        let steps = format!(
+            "step = [{{ at = '1s', crash = 'm1' }}, {{ after = 'Start of election', stall = 'm2', for = '{stall}' }}]"
+        );
+        let text = told(&drill(&steps).set("duration=30s").unwrap());
+        assert_eq!(text.contains("had lost their quorum"), is_blamed, "{text}");
+    }
+}
+
+#[test]
 fn old_data_are_the_obstacle_before_the_server_logs_that() {
     let keys = "config.repl-timeout = 12\nconfig.cluster-replica-validity-factor = 1
         step = [{ at = '1s', partition = ['m1', 'r1'] }, { at = '4s', crash = 'm1' }]";

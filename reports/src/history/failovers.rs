@@ -100,6 +100,19 @@ impl History<'_> {
         }
     }
 
+    /// The faults because of which other replicas were absent at a promotion.
+    pub(crate) fn faults_of_rivals(&self, failover: &Failover) -> impl Iterator<Item = Fault> {
+        let replicas = failover
+            .absence
+            .iter()
+            .flat_map(|absence| &absence.replicas);
+        replicas.filter_map(|replica| {
+            self.nodes
+                .absence_at(*replica, failover.promotion.at_us)?
+                .fault
+        })
+    }
+
     /// Whether a replica replaced the node between the start of its absence and this time.
     pub(crate) fn was_replaced(&self, absence: &Absence, before_us: u64) -> bool {
         let span = Span::new(absence.span.from_us, before_us.saturating_sub(1));

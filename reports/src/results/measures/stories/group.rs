@@ -53,11 +53,15 @@ pub(crate) struct Group<'a> {
 
 impl Group<'_> {
     pub(crate) fn paragraph(&self) -> String {
-        let mut text = self.opening() + &self.ending() + &self.further();
-        for knock_on in self.knock_ons() {
-            text += &format!(" Meanwhile {}", knock_on.words);
-        }
-        text
+        let mut sentences = vec![self.opening()];
+        sentences.extend(self.ending());
+        sentences.extend(self.further());
+        sentences.extend(
+            self.knock_ons()
+                .iter()
+                .map(|knock_on| format!("Meanwhile {}", knock_on.words)),
+        );
+        sentences.join(" ")
     }
 
     pub(super) fn names(&self, of: impl Fn(&Course<'_>) -> Option<NodeNumber>) -> String {
@@ -178,7 +182,7 @@ impl Group<'_> {
         Some(format!("step {}: {what}", fault.step()? + 1))
     }
 
-    pub(super) fn ending(&self) -> String {
+    pub(super) fn ending(&self) -> Option<String> {
         let successors = self.names(|course| course.successor);
         let masters = self.names(|course| Some(course.outage.main.node));
         let away = self.time(|course| course.away_us);
@@ -196,39 +200,37 @@ impl Group<'_> {
                     obstacles::words(obstacle, &master, &self.history.model)
                 )
             });
-        match self.first.ending {
-            Ending::TakenOver => format!(" {successors} took over."),
+        Some(match self.first.ending {
+            Ending::TakenOver => format!("{successors} took over."),
             Ending::ForcedLate => format!(
-                " {successors} took over by command after {away}. No automatic failover came{why}."
+                "{successors} took over by command after {away}. No automatic failover came{why}."
             ),
-            Ending::TakenOverLate => format!(" {successors} took over only after {away}{why}."),
-            Ending::TakenOverAfterReturn => format!(" {back}, but then {successors} took over."),
-            Ending::Moved => format!(" The slots went to {successors}."),
-            Ending::BackSoon => format!(" {back}, before a replica could be elected."),
-            Ending::Back => format!(" {back}. Nobody took over{why}."),
+            Ending::TakenOverLate => format!("{successors} took over only after {away}{why}."),
+            Ending::TakenOverAfterReturn => format!("{back}, but then {successors} took over."),
+            Ending::Moved => format!("The slots went to {successors}."),
+            Ending::BackSoon => format!("{back}, before a replica could be elected."),
+            Ending::Back => format!("{back}. Nobody took over{why}."),
             Ending::NotBack if outage.length.is_lower_bound => {
-                format!(" Nobody took over during the drill{why}.")
+                format!("Nobody took over during the drill{why}.")
             }
-            Ending::NotBack => format!(" Nobody took over{why}."),
-            Ending::Stayed => String::new(),
-        }
+            Ending::NotBack => format!("Nobody took over{why}."),
+            Ending::Stayed => return None,
+        })
     }
 
-    fn further(&self) -> String {
-        let each = self
-            .first
+    fn further(&self) -> impl Iterator<Item = String> {
+        self.first
             .further
             .iter()
             .enumerate()
             .map(|(index, stretch)| {
                 let part = self.time(|course| course.further[index].total_us);
                 if part == self.time(|course| course.outage.length.us) {
-                    format!(" In that time, {}.", self.clause(*stretch))
+                    format!("In that time, {}.", self.clause(*stretch))
                 } else {
-                    format!(" For {part} of the outage, {}.", self.clause(*stretch))
+                    format!("For {part} of the outage, {}.", self.clause(*stretch))
                 }
-            });
-        each.collect()
+            })
     }
 
     pub(super) fn clause(&self, stretch: Stretch) -> String {

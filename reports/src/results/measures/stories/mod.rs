@@ -5,6 +5,7 @@
 
 mod because;
 mod course;
+mod culprits;
 mod group;
 mod knock_on;
 mod log;
@@ -94,7 +95,7 @@ pub enum StoryEventKind {
     Refusal,
     End,
     Loss,
-    /// A start or a sync.
+    /// A start, a sync, or the move of a slot.
     Change,
     Violation,
     #[serde(other)]

@@ -1,10 +1,10 @@
 //! The story of one key: its acknowledged writes, and why some were lost.
 
-use redrill_node::key_digest;
+use redrill_node::{key_digest, key_slot};
 use redrill_sim::checkers::{Findings, StepWrites};
 use redrill_sim::trace::{Event, Outcome, Trace};
 
-use super::{Log, Loss, Story, StoryEventKind};
+use super::{Log, Loss, Story, StoryEvent, StoryEventKind};
 use crate::history::History;
 use crate::text::{counted, grouped};
 
@@ -47,6 +47,11 @@ impl Story {
             let text = format!("{}, the last that {fate}.", log.acknowledgement(*index)?);
             Some(log.event(*index, StoryEventKind::Write, &[], text))
         }));
+        events.extend(
+            writes
+                .first()
+                .and_then(|first| last_move(&history, &log, key, *first)),
+        );
         let mut title = format!(
             "The key {key:?} has {} in the log",
             counted(writes.len() as u64, "acknowledged write")
@@ -69,6 +74,26 @@ impl Story {
             ..Self::new(title, events)
         }
     }
+}
+
+/// The last time after a record that the slot of a key went to another shard.
+fn last_move(history: &History<'_>, log: &Log<'_>, key: &str, after: usize) -> Option<StoryEvent> {
+    let slot = key_slot(key.as_bytes());
+    let intervals = history.intervals(history.slots.ranges().find(|range| range.contains(slot))?);
+    let pair = intervals
+        .windows(2)
+        .rfind(|pair| pair[0].shard != pair[1].shard)?;
+    let nodes = [pair[0].node, pair[1].node];
+    let index = log
+        .change(nodes[1], pair[1].span.from_us)
+        .filter(|index| *index > after)?;
+    let [from, to] = nodes.map(|node| log.name(node));
+    Some(log.event(
+        index,
+        StoryEventKind::Change,
+        &nodes,
+        format!("Its slot {slot} moved from {from} to {to}."),
+    ))
 }
 
 /// The indexes of their records, in order.

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use redrill_node::Fact;
 use redrill_sim::checkers::{LossCause, LostWrite};
-use redrill_sim::trace::{Event, FaultKind, ProcessChange};
+use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange};
 
 use super::log::node_of;
 use super::{Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, replicas, time};
-use crate::history::{Absence, Failover, History};
+use crate::history::{Absence, Failover, Fault, History, Span};
 use crate::text::{counted, grouped};
 
 pub(super) struct Loss<'a> {
@@ -18,7 +18,6 @@ pub(super) struct Loss<'a> {
     first: &'a LostWrite,
     last: &'a LostWrite,
     count: u64,
-    has_several_clients: bool,
     /// The indexes of the records with which the ledger proves the cause, such as a crash and a promotion.
     proofs: Vec<usize>,
 }
@@ -55,12 +54,10 @@ impl<'a> Loss<'a> {
                 first: write,
                 last: write,
                 count: 0,
-                has_several_clients: false,
                 proofs: proofs().collect(),
             });
             loss.last = write;
             loss.count += 1;
-            loss.has_several_clients |= write.client != loss.first.client;
         }
         let mut all: Vec<Self> = groups.into_values().collect();
         all.sort_by_key(|loss| Reverse(loss.count));
@@ -153,11 +150,13 @@ impl<'a> Loss<'a> {
         let cut = history
             .nodes
             .detachment(winner, self.first.acknowledged_us)
-            .and_then(|(_, fault)| fault);
+            .and_then(|(_, fault)| fault)
+            .or_else(|| self.slow_link(winner));
         let mut events: Vec<_> = failover
             .fault
             .into_iter()
             .chain(cut)
+            .chain(history.faults_of_rivals(failover).take(1))
             .filter_map(|fault| log.fault(fault.record))
             .collect();
         let start = match failover
@@ -181,33 +180,39 @@ impl<'a> Loss<'a> {
         events
     }
 
+    /// A fault that the links of both had when the master took the first of them.
+    fn slow_link(&self, replica: NodeNumber) -> Option<Fault> {
+        let at_us = self.first.acknowledged_us;
+        let [own, of_master] = [replica, self.first.node?]
+            .map(|node| self.history.link_fault(node, Span::new(at_us, at_us + 1)));
+        own.filter(|fault| fault.kind == FaultKind::Degrade && own == of_master)
+    }
+
     fn writes(&self) -> Option<StoryEvent> {
         let index = self.first.evidence[0];
         let mut text = self.log.acknowledgement(index)?;
         if self.count > 1 {
-            let whose = if self.has_several_clients {
-                " of several clients"
-            } else {
-                ""
-            };
             let lasted_us = self
                 .last
                 .acknowledged_us
                 .saturating_sub(self.first.acknowledged_us);
             text += &format!(
-                ", the first of the {}{whose}. The last came {} later",
+                ", the first of the {}. The last came {} later",
                 grouped(self.count),
                 time(lasted_us)
             );
         }
-        text.extend(self.last_write_of_winner());
+        text.extend(
+            self.last_write_of_winner()
+                .map(|sentence| format!(". {sentence}")),
+        );
         Some(
             self.log
                 .event(index, Kind::Write, self.first.node.as_slice(), text + "."),
         )
     }
 
-    /// A further sentence. The version of its data at the promotion is that after one write.
+    /// The version of its data at the promotion is that after one write.
     fn last_write_of_winner(&self) -> Option<String> {
         let won = &self.failover()?.promotion;
         let index = self.log.find(won.at_us, |event| matches!(event, Event::Node { node, fact: Fact::Keyspace { .. } } if *node == won.node))?;
@@ -220,12 +225,12 @@ impl<'a> Loss<'a> {
         };
         let name = self.log.name(won.node);
         if own == 0 {
-            return Some(format!(". {name} had no write of this run"));
+            return Some(format!("{name} had no write of this run"));
         }
         let mut earlier = self.log.trace.records[..index].iter();
         let last = earlier.rfind(|record| matches!(record.event, Event::Node { fact: Fact::Wrote { version, .. }, .. } if version == own))?;
         Some(format!(
-            ". {name} had the writes until {:.2} s",
+            "{name} had the writes until {:.2} s",
             self.history.times.drill_ms(last.at_us) / 1000.0
         ))
     }

@@ -1,15 +1,13 @@
 //! The story of an outage: its faults, the replicas, the FAIL mark, the failover or its obstacle, and the end.
 
-use std::collections::BTreeSet;
-
 use redrill_node::Fact;
 use redrill_sim::trace::{Event, NodeNumber};
 
 use super::course::Ending;
-use super::{Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, replicas, time};
-use crate::history::{Absence, Cause, Fault, History, Obstacle, Outage, Span, State, Stretch};
-
-const MOST_FAULTS: usize = 3;
+use super::{
+    Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, obstacles, replicas, time,
+};
+use crate::history::{Absence, Cause, History, Obstacle, Outage, Span, State, Stretch};
 
 /// An outage that ends this soon after its last event needs no event for its end.
 const AT_ONCE_US: u64 = 100_000;
@@ -25,6 +23,7 @@ impl Group<'_> {
             events.extend(self.start(log, absence));
             events.extend(self.minority(log, absence));
         }
+        events.extend(self.wait_for_voters(log));
         events.extend(self.notice(log));
         events.extend(self.fail_mark(log));
         for (index, stretch) in self.first.further.iter().enumerate() {
@@ -60,100 +59,12 @@ impl Group<'_> {
             .collect()
     }
 
-    fn replicas(&self) -> Vec<NodeNumber> {
+    pub(super) fn replicas(&self) -> Vec<NodeNumber> {
         let absences = self.all.iter().flat_map(|course| &course.outage.absence);
         absences
             .flat_map(|absence| &absence.replicas)
             .copied()
             .collect()
-    }
-
-    /// Also those that took away the nodes that it lacked.
-    fn faults(&self) -> Vec<Fault> {
-        let outage = self.first.outage;
-        let stretches = outage.stretches.iter().take(1).chain(&self.first.further);
-        let of_stretches = stretches.flat_map(|stretch| {
-            stretch
-                .fault
-                .into_iter()
-                .chain(self.faults_elsewhere(stretch))
-        });
-        let of_others = self
-            .obstacles()
-            .into_iter()
-            .filter_map(|node| self.longest_absence(node, outage.measured())?.fault);
-        let mut seen = BTreeSet::new();
-        let all = outage
-            .fault
-            .into_iter()
-            .chain(of_stretches)
-            .chain(of_others);
-        all.filter(|fault| seen.insert(fault.record))
-            .take(MOST_FAULTS)
-            .collect()
-    }
-
-    /// Those because of which a healthy master began to refuse writes. It notices them a node-timeout late.
-    fn faults_elsewhere(&self, stretch: &Stretch) -> Vec<Fault> {
-        let history = self.history;
-        let at_us = stretch.span.from_us;
-        let recent = Span::new(
-            at_us.saturating_sub(history.nodes.timeout_us(at_us)),
-            at_us + 1,
-        );
-        if !stretch.state.is_knock_on() {
-            return Vec::new();
-        }
-        let mut faults: Vec<_> = self
-            .missing_voters(recent)
-            .into_iter()
-            .filter_map(|node| self.longest_absence(node, recent)?.fault)
-            .collect();
-        let unowned = history.outages.iter().filter(|other| {
-            other.main.state == State::Down(Cause::NoOwner) && other.span.contains(at_us)
-        });
-        faults.extend(unowned.filter_map(|other| other.fault));
-        if faults.is_empty() {
-            faults.extend(history.link_fault(stretch.node, recent));
-        }
-        faults
-    }
-
-    fn longest_absence(&self, node: NodeNumber, span: Span) -> Option<&Absence> {
-        let absences = self.history.nodes.absences_during(node, span).iter();
-        absences
-            .filter(|absence| absence.span.overlaps(span))
-            .max_by_key(|absence| absence.span.within(span).length_us())
-    }
-
-    fn missing_voters(&self, span: Span) -> Vec<NodeNumber> {
-        let voters = self.history.slots.owners(span.from_us).into_iter();
-        voters
-            .filter(|voter| self.longest_absence(*voter, span).is_some())
-            .collect()
-    }
-
-    /// The nodes because of which the failover came late, or not at all.
-    fn obstacles(&self) -> Vec<NodeNumber> {
-        match &self.first.obstacle {
-            Some(Obstacle::NoQuorum(_)) => {
-                self.missing_voters(self.first.outage.span.until(self.ending_us()))
-            }
-            Some(Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority) => self.replicas(),
-            Some(Obstacle::Replicas(replicas)) => {
-                replicas.iter().map(|(replica, _)| *replica).collect()
-            }
-            Some(Obstacle::Forgotten(nodes) | Obstacle::SlowVoters(_, nodes, _)) => nodes.clone(),
-            Some(
-                Obstacle::Migrated(..)
-                | Obstacle::NoReplica
-                | Obstacle::Displaced
-                | Obstacle::NeverMarked
-                | Obstacle::NotMarked
-                | Obstacle::NotAsked,
-            )
-            | None => Vec::new(),
-        }
     }
 
     fn start(&self, log: &Log<'_>, absence: &Absence) -> Vec<StoryEvent> {
@@ -187,6 +98,20 @@ impl Group<'_> {
             log.names(&side)
         );
         Some(log.event(log.start_of(absence)?, Kind::Minority, &side, text))
+    }
+
+    /// Unless the ending tells it.
+    fn wait_for_voters(&self, log: &Log<'_>) -> Option<StoryEvent> {
+        let (span, masters) = self
+            .without_quorum()
+            .filter(|_| !matches!(self.first.obstacle, Some(Obstacle::NoQuorum(_))))?;
+        let text = format!(
+            "For {}, no election was possible: {}.",
+            time(span.length_us()),
+            obstacles::majority_words(masters)
+        );
+        let index = log.change(self.first.outage.main.node, span.from_us)?;
+        Some(log.event(index, Kind::Minority, &self.missing_voters(), text))
     }
 
     fn notice(&self, log: &Log<'_>) -> Option<StoryEvent> {
@@ -259,7 +184,7 @@ impl Group<'_> {
     }
 
     /// When the first master was replaced or back, or else the end of its outage.
-    fn ending_us(&self) -> u64 {
+    pub(super) fn ending_us(&self) -> u64 {
         let outage = self.first.outage;
         match (self.history.last_failover(outage), &outage.absence) {
             (Some(failover), _) => failover.promotion.at_us,
@@ -282,14 +207,13 @@ impl Group<'_> {
             .max_by_key(|won| won.at_us);
         let (index, kind) = match last {
             Some(won) => (log.promotion(won.node, won.at_us)?, Kind::Promotion),
-            None if self.first.ending == Ending::Stayed => return None,
             None => (
                 log.change(self.first.outage.main.node, self.ending_us())?,
                 Kind::NoFailover,
             ),
         };
         let nodes = self.obstacles();
-        let mut text = self.ending().trim_start().to_owned();
+        let mut text = self.ending()?;
         if matches!(self.first.obstacle, Some(Obstacle::NoQuorum(_))) && !nodes.is_empty() {
             text += &format!(
                 " {} {} down or cut off.",
