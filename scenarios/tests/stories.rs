@@ -98,6 +98,27 @@ fn a_stalled_voter_stops_other_shards_only_after_the_node_timeout() {
 }
 
 #[test]
+fn a_long_story_keeps_the_outage_of_other_shards_and_counts_all_lost_writes() {
+    let drill = drill(
+        "step = [{ at = '2s', crash = 'r1', restart-after = '3s' }, { at = '4s', crash = 'm1', restart-after = '8s' }]",
+    );
+    let barred = told(&drill);
+    assert!(
+        barred.contains("Meanwhile all other shards") && !barred.contains("in this run"),
+        "{barred}"
+    );
+    let with_two_losses = told(
+        &drill
+            .set("config.cluster-replica-validity-factor=0")
+            .unwrap(),
+    );
+    assert!(
+        with_two_losses.contains("in this run") && !with_two_losses.contains(", and lost"),
+        "{with_two_losses}"
+    );
+}
+
+#[test]
 fn old_data_are_the_obstacle_before_the_server_logs_that() {
     let keys = "config.repl-timeout = 12\nconfig.cluster-replica-validity-factor = 1
         step = [{ at = '1s', partition = ['m1', 'r1'] }, { at = '4s', crash = 'm1' }]";
@@ -116,8 +137,17 @@ fn old_data_are_the_obstacle_before_the_server_logs_that() {
 }
 
 #[test]
-fn many_seeds_have_one_story_and_the_number_of_runs_like_it() {
-    let text = told(&drill(SPLIT).seeds(0..3));
+fn many_seeds_have_the_story_of_the_largest_loss_and_the_number_of_runs_like_it() {
+    let outcome = drill(SPLIT).seeds(0..3).simulate(&|_| ()).unwrap();
+    let text = one_line(&outcome);
+    let most = outcome
+        .summary
+        .measures()
+        .iter()
+        .map(|run| run.lost_acked_writes)
+        .max()
+        .unwrap();
+    assert!(text.contains(&format!("and lost {most} ")), "{text}");
     assert_eq!(text.matches("Step 1: ").count(), 1, "{text}");
     assert!(text.contains("3 of 3 runs went like this"), "{text}");
 }

@@ -11,6 +11,10 @@ pub(crate) struct Part<'t> {
 }
 
 impl Part<'_> {
+    pub(crate) const fn is_whole(self) -> bool {
+        self.client.is_none() && self.slots.is_none()
+    }
+
     /// False only for what other clients have done, and for commands to other slots.
     pub(crate) fn includes(self, event: &Event) -> bool {
         if let Event::Operation(operation) = event {

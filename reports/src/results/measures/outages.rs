@@ -117,7 +117,11 @@ pub(super) fn all(
             all[*index].explanation.clone_from(&paragraph);
         }
     }
-    let mut stories = stories::all(history, &groups, findings);
+    let mut stories = if history.part.is_whole() {
+        stories::all(history, &groups, findings)
+    } else {
+        Vec::new()
+    };
     let of_clients = of_clients(history);
     for index in stories.iter_mut().flat_map(|story| &mut story.outages) {
         *index += of_clients.partition_point(|gap| gap.from_ms < all[*index].from_ms);

@@ -252,9 +252,8 @@ impl MeasuredPart {
             );
             measures.outages.retain(|outage| outage.shard == *shard);
         }
-        let is_whole = part.client.is_none() && part.slots.is_none();
         let mut waits = BTreeMap::new();
-        for (gap, is_write) in GAPS.into_iter().filter(|_| !is_whole) {
+        for (gap, is_write) in GAPS.into_iter().filter(|_| !part.is_whole()) {
             waits.extend(history.longest_wait(is_write).map(|wait| (gap, wait)));
             if history.falls_silent(is_write) {
                 measures.mark_incomplete(gap, SILENT.to_owned());

@@ -61,32 +61,47 @@ impl<'a> Assessment<'a> {
         self.titled(lines)
     }
 
-    /// Each story once, with its title as the text.
-    fn titled(&self, mut lines: Vec<Line<'a>>) -> Vec<Line<'a>> {
-        let has_many = self.runs.len() > 1;
-        let mut told: Vec<&Story> = Vec::new();
-        lines.retain_mut(|line| {
-            let Some(story) = line.story else { return true };
-            let is_new = !told
-                .iter()
-                .any(|other| *other == story || has_many && other.is_like(story));
-            told.push(story);
-            line.text = format!("{}.", story.title);
-            if has_many {
-                let alike = self
-                    .measures()
-                    .filter(|run| run.stories().iter().any(|other| other.is_like(story)));
-                line.text = format!(
-                    "Seed {}: {} {} of {} runs went like this.",
-                    line.seed,
-                    line.text,
-                    grouped(alike.count() as u64),
-                    grouped(self.runs.len() as u64)
-                );
+    /// Each story once, with its title as the text. Of several runs that went alike, the one that lost most.
+    fn titled(&self, lines: Vec<Line<'a>>) -> Vec<Line<'a>> {
+        let mut told: Vec<Line<'a>> = Vec::new();
+        for mut line in lines {
+            let Some(story) = line.story else {
+                told.push(line);
+                continue;
+            };
+            line.text = self.title_of(story, line.seed);
+            let is_same =
+                |other: &Story| other == story || self.runs.len() > 1 && other.is_like(story);
+            match told
+                .iter_mut()
+                .find(|other| other.story.is_some_and(is_same))
+            {
+                Some(other)
+                    if other
+                        .story
+                        .is_some_and(|other| other.lost_writes < story.lost_writes) =>
+                {
+                    *other = line
+                }
+                Some(_) => {}
+                None => told.push(line),
             }
-            is_new
-        });
-        lines
+        }
+        told
+    }
+
+    fn title_of(&self, story: &Story, seed: u64) -> String {
+        if self.runs.len() == 1 {
+            return format!("{}.", story.title);
+        }
+        let alike = self
+            .measures()
+            .filter(|run| run.stories().iter().any(|other| other.is_like(story)));
+        let [alike, all] = [alike.count(), self.runs.len()].map(|count| grouped(count as u64));
+        format!(
+            "Seed {seed}: {}. {alike} of {all} runs went like this.",
+            story.title
+        )
     }
 }
 

@@ -7,9 +7,7 @@ use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::{Measure, Unit};
 
 use super::{Assessment, RunSummary};
-use crate::results::measures::{
-    Aftermath, FailoverHow, Measures, Problem, Story, StoryEventKind, programs,
-};
+use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, Story, programs};
 
 const MAX_EXPLANATIONS: usize = 5;
 
@@ -144,7 +142,7 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
         let words = rule.words.trim_end_matches('.');
         let mut stories = summary.measures.iter().flat_map(Measures::stories);
         lines.push(Line {
-            story: stories.find(|story| story.has(StoryEventKind::Violation)),
+            story: stories.find(|story| story.invariant.is_some()),
             ..Topic::Broken(rule.code).line(
                 0,
                 format!("Invariant {} broke: {words}.", rule.code.label()),

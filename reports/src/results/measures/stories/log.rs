@@ -96,6 +96,7 @@ impl<'t> Log<'t> {
             line: index + 2,
             kind,
             text,
+            step: None,
             because: BTreeSet::new(),
             nodes: nodes
                 .iter()
@@ -115,16 +116,16 @@ impl<'t> Log<'t> {
         else {
             return None;
         };
-        let source = match source {
-            FaultSource::Step(step) => format!("Step {}", u32::from(step) + 1),
-            FaultSource::Weather(_) if weather == Some(WeatherKind::Probe) => "Probe".to_owned(),
-            FaultSource::Weather(_) => "Weather".to_owned(),
+        let (step, source) = match source {
+            FaultSource::Step(step) => (Some(step), format!("Step {}", u32::from(step) + 1)),
+            FaultSource::Weather(_) if weather == Some(WeatherKind::Probe) => {
+                (None, "Probe".to_owned())
+            }
+            FaultSource::Weather(_) => (None, "Weather".to_owned()),
         };
         let text = format!("{source}: {}.", self.short(&targets.words, &targets.nodes));
-        Some(
-            self.event(index, StoryEventKind::Fault, &targets.nodes, text)
-                .because([Because::Fault]),
-        )
+        let event = self.event(index, StoryEventKind::Fault, &targets.nodes, text);
+        Some(StoryEvent { step, ..event }.because([Because::Fault]))
     }
 
     /// The log has a fault only in words. We drop their addresses, and the list of all hosts that follows a partition.

@@ -20,7 +20,7 @@ mod words;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use redrill_sim::checkers::Findings;
+use redrill_sim::checkers::{Findings, Invariant};
 use serde::{Deserialize, Serialize};
 
 pub use self::because::Because;
@@ -31,9 +31,9 @@ use self::of_loss::Loss;
 pub(super) use self::words::list;
 use self::words::{time, up_to};
 use crate::history::History;
-use crate::text::{TERMINAL_WIDTH, counted, labelled, wrapped};
+use crate::text::{TERMINAL_WIDTH, counted, grouped, labelled, wrapped};
 
-/// A longer story loses the events that explain least.
+/// A longer story loses its details. We accept one more event before we leave out a cause.
 const MOST_EVENTS: usize = 7;
 
 /// The events behind an outage, lost writes or a broken invariant. It prints as the terminal shows it.
@@ -46,6 +46,9 @@ pub struct Story {
     /// Indexes of [`Measures::outages`](super::Measures::outages).
     pub outages: Vec<usize>,
     pub lost_writes: u64,
+    /// The one that broke.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub invariant: Option<Invariant>,
     /// In the order of their times.
     pub events: Vec<StoryEvent>,
     /// What only other runs show, such as a known bug.
@@ -62,6 +65,9 @@ pub struct StoryEvent {
     pub line: usize,
     pub kind: StoryEventKind,
     pub text: String,
+    /// The index of the step, for the fault of one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<u16>,
     /// The causes that the text names.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub because: BTreeSet<Because>,
@@ -111,27 +117,48 @@ pub(super) fn all(history: &History<'_>, groups: &[Group<'_>], findings: &Findin
         Vec::from_iter(broken.map(|violation| Story::of_violation(history.trace, violation)));
     for group in groups {
         let story = group.story(&log);
-        let own = losses.iter().position(|loss| loss.belongs_to(group));
-        match own.and_then(|index| Some((index, story.clone().with_loss(losses[index].story())?))) {
-            Some((index, joined)) => {
-                losses.remove(index);
-                stories.push(joined);
-            }
-            None => stories.push(story),
+        let own: Vec<usize> = (0..losses.len())
+            .filter(|index| losses[*index].belongs_to(group))
+            .collect();
+        // With one of several losses, the title would have too few writes.
+        if let [index] = own[..]
+            && let Some(joined) = story.clone().with_loss(losses[index].story())
+        {
+            losses.remove(index);
+            stories.push(joined);
+        } else {
+            stories.push(story);
         }
     }
-    stories.extend(losses.iter().map(Loss::story));
+    let all_lost = findings.ledger.lost.len() as u64;
+    stories.extend(losses.iter().map(Loss::story).map(|mut story| {
+        if story.lost_writes < all_lost {
+            story.title += &format!(", of {} in this run", grouped(all_lost));
+        }
+        story
+    }));
     stories
 }
 
 impl Story {
     fn new(title: String, events: Vec<StoryEvent>) -> Self {
-        Self {
+        use StoryEventKind::{Fault, MarkedFail, Minority, Refusal};
+        let mut story = Self {
             title,
             events,
             ..Self::default()
         }
-        .in_order()
+        .in_order();
+        for (kind, least) in [
+            (Refusal, 2),
+            (Minority, 0),
+            (MarkedFail, 0),
+            (Refusal, 1),
+            (Fault, 3),
+        ] {
+            story.shorten(MOST_EVENTS + 1, least, |event| event.kind == kind);
+        }
+        story
     }
 
     /// `None` if they are too long together.
@@ -144,59 +171,50 @@ impl Story {
         self.events
             .retain(|event| event.kind != StoryEventKind::Losing);
         self.events.extend(loss.events);
-        Some(self.in_order()).filter(|joined| joined.events.len() <= MOST_EVENTS)
+        Some(self.in_order()).filter(|joined| joined.events.len() <= MOST_EVENTS + 1)
     }
 
     /// Of two events for one thing, the first stays.
     fn in_order(mut self) -> Self {
-        use StoryEventKind::{End, KnockOn, Losing, MarkedFail, Minority, Noticed, Refusal};
+        use StoryEventKind::{End, Losing, Noticed, Refusal};
         self.events.sort_by(|one, other| {
             one.at_ms
                 .total_cmp(&other.at_ms)
                 .then((one.kind, one.line).cmp(&(other.kind, other.line)))
         });
         self.events.dedup_by_key(|event| (event.line, event.kind));
-        for (kind, least) in [
-            (Refusal, 2),
-            (MarkedFail, 0),
-            (End, 0),
-            (Noticed, 0),
-            (Losing, 0),
-            (Minority, 0),
-            (Refusal, 1),
-            (KnockOn, 0),
-        ] {
-            while self.events.len() > MOST_EVENTS {
-                let mut of_kind =
-                    (0..self.events.len()).filter(|index| self.events[*index].kind == kind);
-                let Some(index) = of_kind.nth(least) else {
-                    break;
-                };
-                self.events.remove(index);
-            }
+        for kind in [End, Losing, Refusal, Noticed] {
+            self.shorten(MOST_EVENTS, 0, |event| {
+                event.kind == kind && event.because.is_empty()
+            });
         }
         self
     }
 
-    pub(crate) fn has(&self, kind: StoryEventKind) -> bool {
-        self.events.iter().any(|event| event.kind == kind)
+    /// Removes such events, except for the first `least`, until the story has `most`.
+    fn shorten(&mut self, most: usize, least: usize, is_spare: impl Fn(&StoryEvent) -> bool) {
+        while self.events.len() > most
+            && let Some(index) = (0..self.events.len())
+                .filter(|index| is_spare(&self.events[*index]))
+                .nth(least)
+        {
+            self.events.remove(index);
+        }
     }
 
-    /// Whether both have the same ending, obstacles and cause of a loss.
+    /// Whether both are about the same invariant, or have the same steps, ending, obstacles and cause of a loss.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        use StoryEventKind::{Loss, NoFailover, Promotion, Refusal, Violation};
-        let [own, other] = [self, other].map(|story| {
-            let events = story
-                .events
-                .iter()
-                .map(|event| (event.kind, &event.because));
+        use StoryEventKind::{Fault, Loss, NoFailover, Promotion, Refusal};
+        let [own, others] = [self, other].map(|story| {
+            let events = story.events.iter().filter(|_| story.invariant.is_none());
             events
-                .filter(|(kind, _)| {
-                    matches!(kind, Promotion | NoFailover | Refusal | Loss | Violation)
+                .filter(|event| {
+                    matches!(event.kind, Fault | Promotion | NoFailover | Refusal | Loss)
                 })
+                .map(|event| (event.kind, event.step, &event.because))
                 .collect::<BTreeSet<_>>()
         });
-        own == other
+        self.invariant == other.invariant && own == others
     }
 
     /// Its lines below the title, for a terminal.

@@ -22,43 +22,11 @@ impl Story {
             violation.code.label(),
             violation.words.trim_end_matches('.')
         );
-        let Some(scene) = Scene::of(trace, violation) else {
-            return Self::new(title, Vec::new());
-        };
-        let log = Log::new(trace);
-        let faults = scene
-            .faults()
-            .rev()
-            .take(MOST_FAULTS)
-            .filter_map(|index| log.fault(index));
-        let mut events: Vec<_> = faults
-            .map(|fault| StoryEvent {
-                because: BTreeSet::new(),
-                ..fault
-            })
-            .collect();
-        let landmarks = scene.nodes.iter().flat_map(|node| log.landmarks(*node));
-        let earlier = landmarks
-            .map(|(index, _)| index)
-            .filter(|index| *index <= scene.end);
-        let mut changes: Vec<_> = earlier
-            .filter_map(|index| change(&log, index))
-            .filter(|event| event.at_ms >= 0.0)
-            .collect();
-        changes.sort_by_key(|event| (event.kind == Kind::Promotion, event.line));
-        events.extend(
-            changes
-                .into_iter()
-                .rev()
-                .take(MOST_EVENTS - 1 - events.len()),
-        );
-        events.push(log.event(
-            scene.end,
-            Kind::Violation,
-            &violation.nodes,
-            "The log shows the violation.".to_owned(),
-        ));
-        Self::new(title, events)
+        let events = Scene::of(trace, violation).map(|scene| scene.events(violation));
+        Self {
+            invariant: Some(violation.code),
+            ..Self::new(title, events.unwrap_or_default())
+        }
     }
 
     /// The indexes of all steps that belong into that story, also if it has no room for them.
@@ -78,7 +46,7 @@ impl Story {
 
 struct Scene<'t> {
     trace: &'t Trace,
-    /// Those that began in the shards of the violation; all, if it names none.
+    /// Those that began in the shards of the violation, or have replicated one of these; all, if it names none.
     nodes: BTreeSet<NodeNumber>,
     /// The index of its last record.
     end: usize,
@@ -113,9 +81,46 @@ impl<'t> Scene<'t> {
             .checked_sub(1);
         Some(Self {
             trace,
-            nodes: nodes.collect(),
+            nodes: with_partners(trace, &nodes.collect()),
             end: proofs.chain(at_its_time).max()?,
         })
+    }
+
+    fn events(&self, violation: &Violation) -> Vec<StoryEvent> {
+        let log = Log::new(self.trace);
+        let faults = self
+            .faults()
+            .rev()
+            .take(MOST_FAULTS)
+            .filter_map(|index| log.fault(index));
+        let mut events: Vec<_> = faults
+            .map(|fault| StoryEvent {
+                because: BTreeSet::new(),
+                ..fault
+            })
+            .collect();
+        let landmarks = self.nodes.iter().flat_map(|node| log.landmarks(*node));
+        let earlier = landmarks
+            .map(|(index, _)| index)
+            .filter(|index| *index <= self.end);
+        let mut changes: Vec<_> = earlier
+            .filter_map(|index| change(&log, index))
+            .filter(|event| event.at_ms >= 0.0)
+            .collect();
+        changes.sort_by_key(|event| (event.kind == Kind::Promotion, event.line));
+        events.extend(
+            changes
+                .into_iter()
+                .rev()
+                .take(MOST_EVENTS - 1 - events.len()),
+        );
+        events.push(log.event(
+            self.end,
+            Kind::Violation,
+            &violation.nodes,
+            "The log shows the violation.".to_owned(),
+        ));
+        events
     }
 
     fn faults(&self) -> impl DoubleEndedIterator<Item = usize> {
@@ -127,6 +132,29 @@ impl<'t> Scene<'t> {
             targets.nodes.iter().any(|node| self.nodes.contains(node))
         })
     }
+}
+
+/// A replica can move to another shard.
+fn with_partners(trace: &Trace, nodes: &BTreeSet<NodeNumber>) -> BTreeSet<NodeNumber> {
+    let pairs = trace.records.iter().filter_map(|record| {
+        let Event::Node {
+            node,
+            fact:
+                Fact::Role {
+                    replica_of: Some(id),
+                    ..
+                },
+        } = record.event
+        else {
+            return None;
+        };
+        Some([
+            node,
+            trace.header.nodes.iter().position(|info| info.id == id)? as NodeNumber,
+        ])
+    });
+    let own = pairs.filter(|pair| pair.iter().any(|node| nodes.contains(node)));
+    own.flatten().chain(nodes.iter().copied()).collect()
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "few events matter here")]
