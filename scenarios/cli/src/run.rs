@@ -266,9 +266,11 @@ impl RunCollector<'_> {
         spinner.enable_steady_tick(Duration::from_millis(200));
         let found = drill.what_helps_with(&summary.runs, stop);
         spinner.finish_and_clear();
-        self.collect_error(
-            found.map(|found| self.update(|collected| collected.why.what_helps = Some(found))),
-        );
+        // The verdict is known, and decides the exit code.
+        match found {
+            Ok(found) => self.update(|collected| collected.why.what_helps = Some(found)),
+            Err(why) => output::error(&format!("--what-helps has no answer: {why}")),
+        }
     }
 
     fn count_failure(&self, seed: u64) {

@@ -31,10 +31,7 @@ impl Why {
         has_details: bool,
     ) -> String {
         let mut text = String::new();
-        let has_harm = Harm::ALL
-            .iter()
-            .any(|harm| summary.runs.iter().any(|run| harm.is_in(run)));
-        if has_harm && self.what_helps.is_none() {
+        if Harm::is_any_in(&summary.runs) && self.what_helps.is_none() {
             let how = if invocation.is_some() {
                 "add"
             } else {
@@ -68,12 +65,7 @@ fn tune_command(summary: &Summary, invocation: Option<&Invocation>) -> Option<St
     let mut words = vec!["redrill".to_owned(), "tune".to_owned()];
     if let Some(invocation) = invocation {
         words.push(invocation.drill.clone());
-        words.extend(
-            invocation
-                .set
-                .iter()
-                .flat_map(|set| ["--set".to_owned(), set.clone()]),
-        );
+        words.extend(invocation.overrides());
     }
     words.extend(["--pause".to_owned(), format!("{seconds}s")]);
     Some(command_line(&words))

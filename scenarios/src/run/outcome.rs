@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use redrill_reports::measures::Story;
+use redrill_reports::remedies::Harm;
 use redrill_reports::summary::{DrillOutcome, Failure, Invocation, RunSummary, Summary};
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
@@ -92,6 +93,9 @@ impl fmt::Display for Outcome {
         for line in assessment.account() {
             writeln!(formatter, "{}", line.text)?;
             formatter.write_str(&line.story.map(Story::body).unwrap_or_default())?;
+        }
+        if Harm::is_any_in(&self.summary.runs) {
+            writeln!(formatter, "Drill::what_helps() tries remedies.")?;
         }
         let mut report = self.report.as_deref();
         let reported_seed = self.summary.worst_seed();

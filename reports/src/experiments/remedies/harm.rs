@@ -78,8 +78,17 @@ impl Harm {
         self.of(run).value >= self.least()
     }
 
+    /// Whether there is something for `--what-helps` to reduce.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_any_in(runs: &[RunSummary]) -> bool {
+        Self::ALL
+            .iter()
+            .any(|harm| runs.iter().any(|run| harm.is_in(run)))
+    }
+
     /// A smaller difference between two runs does not matter.
-    const fn least(self) -> f64 {
+    pub(super) const fn least(self) -> f64 {
         match self {
             Self::OutageMs | Self::WriteGapMs => 500.0,
             Self::FailedOperations => 10.0,

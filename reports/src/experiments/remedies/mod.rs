@@ -83,8 +83,11 @@ impl Remedies {
     fn headline(&self) -> String {
         let tried = counted(self.tried.len() as u64, "change");
         if self.tried.is_empty() {
-            "No change was tried, because no outage, loss or failed operation was measured."
-                .to_owned()
+            format!(
+                "No change was tried: the runs show no lost write, no outage or write gap of {} ms, and fewer than {} failed operations.",
+                Harm::OutageMs.least(),
+                Harm::FailedOperations.least()
+            )
         } else if !self.remedies.is_empty() {
             format!(
                 "What would help ({tried} tried; means of --seeds {:?})",
@@ -128,7 +131,7 @@ impl Remedies {
                 remedy.prices.len() - shown
             ));
         }
-        if prices.is_empty() {
+        if prices.is_empty() && remedy.cautions.is_empty() {
             prices.push("The runs showed none.".to_owned());
         }
         prices.extend_from_slice(&remedy.cautions);

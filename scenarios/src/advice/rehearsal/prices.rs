@@ -45,6 +45,12 @@ impl<'a> Prices<'a> {
 
     /// As sentences, the gravest first.
     pub(crate) fn of(&self, after: &Setup) -> Result<Vec<String>, String> {
+        // The usual failures have their own clients, so they cannot show the price of a client's timeout.
+        if after.layout.keys() == self.before.layout.keys()
+            && after.waits_for == self.before.waits_for
+        {
+            return Ok(Vec::new());
+        }
         let effects = after.effects(self.bench)?;
         let worse = effects.iter().filter_map(|(failure, effect)| {
             let (_, before) = self

@@ -27,7 +27,7 @@ impl Runs {
             .iter()
             .flat_map(|run| &run.measures)
             .flat_map(|run| &run.outages);
-        outages.any(|outage| outage.from_ms <= 0.0)
+        outages.any(|outage| outage.from_ms <= 0.0 && outage.step.is_none())
     }
 }
 
@@ -39,9 +39,15 @@ pub(super) struct Variant {
     hopes: Vec<Harm>,
 }
 
+/// A change with which the drill cannot run is no reason to give up the others.
 pub(super) fn run(drill: &Drill, seed: u64) -> Result<(RunSummary, Hits), RunError> {
     let hits = OnceLock::new();
-    let summary = drill.try_seed(seed, &|run| _ = hits.set(run.trace.map(Hits::of)))?;
+    let summary = match drill.try_seed(seed, &|run| _ = hits.set(run.trace.map(Hits::of))) {
+        Err(error @ (RunError::Plan(_) | RunError::TooManyClients(_))) => {
+            RunSummary::failed(seed, error.to_string())
+        }
+        other => other?,
+    };
     Ok((summary, hits.into_inner().flatten().unwrap_or_default()))
 }
 
