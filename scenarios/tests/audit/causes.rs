@@ -260,6 +260,15 @@ impl Claim<'_> {
         );
         Some(match self.cause {
             Because::TooEarly | Because::ElectionRetry => confirmed_if(has_asked),
+            // A later `scale-down` does the work of one that we have dropped.
+            Because::ReplicaAbsent
+                if self
+                    .nodes()
+                    .iter()
+                    .any(|node| other.log.state(again.at_ms - 1.0).stopped.contains(node)) =>
+            {
+                Finding::LeftOut
+            }
             _ if again.because.contains(&self.cause) => Finding::Refuted,
             _ if again.because.is_empty() => Finding::LeftOut,
             _ => Finding::Replaced,
@@ -431,59 +440,4 @@ fn has_fact(run: &Run, from_ms: f64, to_ms: f64, is_wanted: impl Fn(&Fact) -> bo
         matches!(&record.event, Event::Node { fact, .. } if is_wanted(fact))
             && (from_ms..to_ms).contains(&run.ms(record.at_us))
     })
-}
-
-/// Random drills rarely have these.
-#[test]
-fn a_run_confirms_each_rare_cause() {
-    let crash = "{ at = '5s', crash = 'm1', restart-after = '12s' }";
-    for (cause, keys, first_step) in [
-        (
-            Because::NoFailover,
-            "config.cluster-replica-no-failover = 'yes'",
-            "",
-        ),
-        (Because::NoReplica, "cluster.replicas-per-master = 0", ""),
-        (
-            Because::NodeTimeout,
-            "config.m2.cluster-node-timeout = 5000",
-            "",
-        ),
-        (Because::NoQuorum, "", "{ at = '5s', crash = 'm2' },"),
-        (Because::ReplicaAbsent, "", "{ at = '1s', cut = 'r1' },"),
-        (
-            Because::ValidityFactor,
-            "",
-            "{ at = '4s', crash = 'r1', restart-after = '2s' },",
-        ),
-        (
-            Because::Forgotten,
-            "",
-            "{ at = '5100ms', run = 'CLUSTER FORGET {id:m1}', on = 'm2' },",
-        ),
-        (
-            Because::Loading,
-            "data = { size = '1GB', load-speed = '100MB/s', save-speed = '1GB/s' }\nconfig.repl-diskless-sync-delay = 0\nconfig.replica-lazy-flush = 'yes'",
-            "{ at = '1s', resync = 'r1' },",
-        ),
-        (
-            Because::NewNodeId,
-            "",
-            "{ at = '1s', crash = 'm1', disk = 'empty', restart-after = '10ms' },",
-        ),
-    ] {
-        let text = format!(
-            "config.cluster-node-timeout = 1000\nduration = '20s'\n{keys}\nstep = [{first_step} {crash}]"
-        );
-        let run = Run::new(&crate::case::Case::written(&text));
-        let findings = check(&run);
-        assert!(
-            findings.contains(&(cause, Finding::Confirmed))
-                && findings
-                    .iter()
-                    .all(|(_, finding)| *finding != Finding::Refuted),
-            "{cause:?}: {findings:?}\n{}",
-            run.outcome
-        );
-    }
 }

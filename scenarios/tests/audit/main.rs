@@ -37,6 +37,7 @@ mod causes;
 mod clients;
 mod descent;
 mod drills;
+mod each_cause;
 mod edit;
 mod explanations;
 mod failovers;

@@ -37,12 +37,14 @@ impl Run {
                 .rev()
                 .max_by_key(|story| story.lost_writes);
         }
-        self.stories().iter().find(|story| {
-            story
-                .outages
-                .iter()
-                .any(|index| self.result.outages[*index].explanation == sentence)
-        })
+        // Of outages with the same sentence, people get the longest.
+        let outages = self.result.outages.iter().enumerate().rev();
+        let (longest, _) = outages
+            .filter(|(_, outage)| outage.explanation == sentence)
+            .max_by_key(|(_, outage)| outage.lasted_ms as u64)?;
+        self.stories()
+            .iter()
+            .find(|story| story.outages.contains(&longest))
     }
 }
 
