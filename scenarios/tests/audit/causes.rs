@@ -174,6 +174,8 @@ impl Claim<'_> {
             .filter(|event| event.because.contains(&Because::Fault))
         {
             match self.run.trace.records[event.line - 2].event {
+                // It may be the state of a node, which has no step in the text.
+                _ if event.at_ms < 0.0 => return None,
                 Event::FaultBegan { step, .. } => edit.drop_step(step)?,
                 _ => edit
                     .keys

@@ -93,7 +93,9 @@ fn is_in_log(run: &Run, event: &StoryEvent) -> bool {
     let names = |node: u16| event.text.contains(run.log.name(node)) || event.text.contains(" more");
     let fits = match (event.kind, &record.event) {
         (Kind::Fault, Event::FaultBegan { step, .. }) => {
-            event.because.is_empty() || event.text.starts_with(&format!("Step {}: ", step + 1))
+            event.because.is_empty()
+                || event.at_ms < 0.0
+                || event.text.starts_with(&format!("Step {}: ", step + 1))
         }
         (Kind::Fault, Event::WeatherBegan { .. }) => true,
         (Kind::Fault, _) => event.because.is_empty(),

@@ -117,6 +117,10 @@ impl<'t> Log<'t> {
             return None;
         };
         let (step, source) = match source {
+            // The states of nodes are steps too, which the user has not written.
+            FaultSource::Step(step) if self.record(index).at_us < self.formed_us => {
+                (Some(step), "Before the drill".to_owned())
+            }
             FaultSource::Step(step) => (Some(step), format!("Step {}", u32::from(step) + 1)),
             FaultSource::Weather(_) if weather == Some(WeatherKind::Probe) => {
                 (None, "Probe".to_owned())
