@@ -30,7 +30,7 @@ pub(crate) enum Obstacle {
     SlowVoters(Quorum, Vec<NodeNumber>, u64),
     /// A node with another id answers at its address.
     Displaced,
-    /// There was enough time for a FAIL mark, and we do not know why none came.
+    /// No FAIL mark came, and we do not know that more time would have brought one.
     NeverMarked,
     NotMarked,
     NotAsked,
@@ -127,13 +127,22 @@ impl History<'_> {
         let last_us = span.to_us.saturating_sub(1);
         let masters = self.elections.masters.at(last_us);
         let mut absences = self.nodes.absences(master).iter();
+        let recent = Span::new(span.from_us.saturating_sub(BANNED_US), span.to_us);
+        let has_forgotten_voter = || {
+            self.slots
+                .owners(last_us)
+                .into_iter()
+                .any(|voter| self.forgetful(voter, recent).is_some())
+        };
         if self.slots.count_of(master, last_us) == 0
             && absences.any(|absence| absence.is_displaced && absence.span.to_us < last_us)
         {
             Obstacle::Displaced
         } else if !masters.quorum.is_met() {
             Obstacle::NoQuorum(masters)
-        } else if span.length_us() > 2 * self.nodes.timeout_us(last_us) + NOTABLE_US {
+        } else if span.length_us() > 2 * self.nodes.timeout_us(last_us) + NOTABLE_US
+            || has_forgotten_voter()
+        {
             Obstacle::NeverMarked
         } else {
             Obstacle::NotMarked

@@ -1,6 +1,7 @@
 //! The story of an outage: its faults, the replicas, the FAIL mark, the failover or its obstacle, and the end.
 
 use redrill_node::Fact;
+use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{Event, NodeNumber};
 
 use super::course::Ending;
@@ -147,10 +148,11 @@ impl Group<'_> {
             .first_us(main.node, Span::new(from_us, self.ending_us()))?;
         let index = log.find(at_us, |event| matches!(event, Event::Node { fact: Fact::MarkedFailing { node, .. }, .. } if model.number(*node) == Some(main.node)))?;
         let mut text = format!("{} was marked FAIL", log.name(main.node));
-        // Otherwise the masters have waited for each other.
+        // Otherwise the masters have waited for each other, or for a slow link.
         let has_waited = absence
             .as_ref()
             .is_some_and(|absence| nodes.reaches_timeout(absence.span.until(at_us)))
+            && at_us <= from_us + 2 * nodes.timeout_us(at_us) + CRON_US
             && elections
                 .longest_without_quorum(Span::new(from_us, at_us))
                 .is_none();
