@@ -61,6 +61,10 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
             "step = [{ at = '1s', partition = ['m1', 'r1'] }]",
             "m1 had no replica in sync for 13.0 s",
         ),
+        (
+            "step = [{ at = '1s', block = { from = 'all', to = 'm1' }, port = 'bus' }, { at = '2s', stall = 'm2', for = '11s' }]",
+            "no answer came from m1",
+        ),
     ];
     for (keys, own) in cases {
         let text = told(&drill(keys));

@@ -104,6 +104,8 @@ impl Promotion {
 pub(crate) struct Election {
     pub(crate) needed: u16,
     pub(crate) votes: u16,
+    /// The other masters that have neither refused, nor has their vote arrived.
+    pub(crate) silent: Vec<NodeNumber>,
     pub(crate) refusals: BTreeMap<NodeNumber, VoteRefusal>,
 }
 
@@ -219,24 +221,33 @@ impl Elections {
             self.fail_marks.add(peer, at_us, is_first);
         } else if let Fact::ElectionStarted { master, needed, .. } = *fact {
             self.challenges.add(model.number(master), at_us, ());
+            let mut silent = model
+                .node(node)
+                .map_or_else(Vec::new, |now| now.view.voting_masters());
+            silent.retain(|voter| Some(*voter) != model.number(master));
             self.requests.add(
                 node,
                 at_us,
                 Election {
                     needed,
+                    silent,
                     ..Election::default()
                 },
             );
         } else if let Fact::VoteGranted { to, .. } = fact {
             self.votes.add(model.number(*to), at_us, ());
-        } else if let Fact::VoteReceived { votes, .. } = fact
+        } else if let Fact::VoteReceived { votes, from, .. } = fact
             && let Some(election) = self.requests.last_mut(Some(node))
         {
             election.votes = *votes;
+            election
+                .silent
+                .retain(|voter| Some(*voter) != model.number(*from));
         } else if let Fact::VoteRefused { to, why, .. } = fact
             && let Some(election) = self.requests.last_mut(model.number(*to))
         {
             election.refusals.insert(node, **why);
+            election.silent.retain(|voter| *voter != node);
         } else if let Fact::ManualFailoverAccepted { .. } = fact {
             // A master that shuts down may ask one of its replicas to take over.
             let asks =

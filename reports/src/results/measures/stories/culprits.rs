@@ -7,7 +7,9 @@ use redrill_sim::trace::{FaultKind, NodeNumber};
 
 use super::Group;
 use super::course::Ending;
-use crate::history::{Absence, Cause, Fault, Masters, NOTABLE_US, Obstacle, Span, State, Stretch};
+use crate::history::{
+    Absence, Cause, Fault, Masters, NOTABLE_US, Obstacle, Span, State, Stretch, Unfit,
+};
 
 const MOST_FAULTS: usize = 3;
 
@@ -33,6 +35,10 @@ impl Group<'_> {
             failover
                 .iter()
                 .flat_map(|failover| self.history.faults_of_rivals(failover)),
+        );
+        all.extend(
+            self.silent_voters()
+                .filter_map(|voter| self.history.link_fault(voter, outage.measured())),
         );
         let mut seen = BTreeSet::new();
         all.retain(|fault| seen.insert(fault.record));
@@ -113,6 +119,22 @@ impl Group<'_> {
                     .is_some()
             })
             .collect()
+    }
+
+    /// Those that did not answer a replica that lost its election.
+    fn silent_voters(&self) -> impl Iterator<Item = NodeNumber> {
+        let replicas = if let Some(Obstacle::Replicas(replicas)) = &self.first.obstacle {
+            &replicas[..]
+        } else {
+            &[]
+        };
+        let elections = replicas.iter().filter_map(|(_, unfit)| {
+            let Unfit::Lost { election, .. } = unfit else {
+                return None;
+            };
+            Some(election)
+        });
+        elections.flat_map(|election| election.silent.iter().copied())
     }
 
     /// The nodes because of which the failover came late, or not at all.

@@ -2,8 +2,9 @@
 
 use redrill_node::VoteRefusal;
 use redrill_sim::checkers::ClusterModel;
+use redrill_sim::trace::Evidence;
 
-use super::time;
+use super::{list, time};
 use crate::history::{Election, Masters, Obstacle, Unfit};
 use crate::text::counted;
 
@@ -102,6 +103,14 @@ fn answers(election: &Election, model: &ClusterModel<'_>) -> String {
         return ", but got too few of them in time".to_owned();
     }
     let mut text = format!(" and got {} of {}", election.votes, election.needed);
+    if !election.silent.is_empty() && model.header().has(Evidence::Drill) {
+        let names: Vec<_> = election
+            .silent
+            .iter()
+            .map(|voter| model.name(*voter))
+            .collect();
+        text += &format!(" (no answer came from {})", list(&names));
+    }
     for (voter, why) in election.refusals.iter().take(2) {
         text += &format!(" ({} refused: {})", model.name(*voter), refusal_words(*why));
     }
