@@ -27,6 +27,11 @@ pub enum HiddenEvent {
     EndsByItself { client: ClientNumber, after_us: u64 },
     /// A replica that differs from its master has another number of keys outside database 0.
     DatabasesDiffer { replica: NodeNumber },
+    /// The ends of the one-way fault of the bus port that has just begun. They keep their contact, so no other record has them.
+    BusPortBlocked {
+        from: Vec<NodeNumber>,
+        to: Vec<NodeNumber>,
+    },
 }
 
 impl HiddenEvent {
@@ -40,7 +45,7 @@ impl HiddenEvent {
             Self::Limit(_) | Self::EndsByItself { .. } | Self::DatabasesDiffer { .. } => {
                 VERSION_WITH_LATER_LIMITS
             }
-            Self::Subject { .. } => VERSION_WITH_SUBJECTS,
+            Self::Subject { .. } | Self::BusPortBlocked { .. } => VERSION_WITH_SUBJECTS,
             Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -51,6 +56,8 @@ impl HiddenEvent {
             Self::Supervised(_) | Self::DatabasesDiffer { .. } => true,
             // The hash says what happened in this run, not what was expected.
             Self::Limit(_) | Self::Subject { .. } | Self::EndsByItself { .. } => false,
+            // The words of the fault say the same.
+            Self::BusPortBlocked { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.
             Self::Reads { .. } => false,
         }

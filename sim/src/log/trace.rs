@@ -31,7 +31,7 @@ use crate::scenario::weather::WeatherKind;
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
 pub const SCHEMA_VERSION: u32 = 7;
 
-/// The first version with limits for repeated writes, for a client or for a shard.
+/// The first version with limits for repeated writes, for a client or for a shard, and with the ends of a blocked bus port.
 pub(crate) const VERSION_WITH_SUBJECTS: u32 = 7;
 
 /// The first version with limits for measures that are newer than release 0.5, the ends of test suites, the qualifiers of

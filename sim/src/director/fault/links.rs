@@ -2,6 +2,7 @@
 
 use super::prelude::*;
 use crate::director::select::Selection;
+use crate::log::hidden_event::HiddenEvent;
 use crate::machine::network::{Degradation, HostNumber, Port, Route};
 
 pub(super) const PORT: Key = Key::optional("port", Type::Word(&["bus", "client"]));
@@ -145,6 +146,13 @@ impl Links {
             false => pairs.clone(),
         };
         stage.record_as(fault.kind(), fault, &self.targets, silent)?;
+        if let ([from, to], Some(Port::Bus), false) = (&self.groups[..], port, self.both_ways) {
+            let [from, to] = [from, to].map(|end| end.nodes.iter().copied().collect());
+            stage.director.record(
+                stage.now_us,
+                HiddenEvent::BusPortBlocked { from, to }.into(),
+            );
+        }
         stage.world.change_network(&mut |network| {
             pairs.iter().for_each(|&(from, to)| network.cut(from, to));
             routes.iter().for_each(|&route| network.cut_route(route));

@@ -354,6 +354,7 @@ impl<'a> Reader<'a> {
                 | HiddenEvent::Reads { .. }
                 | HiddenEvent::EndsByItself { .. }
                 | HiddenEvent::Subject { .. }
+                | HiddenEvent::BusPortBlocked { .. }
                 | HiddenEvent::DatabasesDiffer { .. } => return None,
             },
         })
