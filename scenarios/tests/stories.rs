@@ -65,6 +65,14 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
             "step = [{ at = '1s', block = { from = 'all', to = 'm1' }, port = 'bus' }, { at = '2s', stall = 'm2', for = '11s' }]",
             "no answer came from m1",
         ),
+        (
+            "step = [{ at = '1s', stall = 'm1', for = '12s' }, { at = '2s', crash = 'r1', disk = 'empty', restart-after = '1s' }]",
+            "r1 no longer replicated m1",
+        ),
+        (
+            "supervisor.liveness = { check = 'ping', period = '1s', failures = 1 }\nstep = [{ at = '1s', stall = 'm1', for = '3s' }]",
+            " s m1 is stopped by its liveness probe",
+        ),
     ];
     for (keys, own) in cases {
         let text = told(&drill(keys));
@@ -119,6 +127,27 @@ fn a_long_story_keeps_the_outage_of_other_shards_and_counts_all_lost_writes() {
     assert!(
         with_two_losses.contains("in this run") && !with_two_losses.contains(", and lost"),
         "{with_two_losses}"
+    );
+}
+
+#[test]
+fn a_loss_belongs_to_the_outage_of_its_failover() {
+    let outcome = Drill::from_library("upgrade-master-first")
+        .unwrap()
+        .without_repairs()
+        .simulate(&|_| ())
+        .unwrap();
+    let run = outcome.summary.measures()[0];
+    let loss = run
+        .stories()
+        .iter()
+        .find(|story| story.lost_writes > 0)
+        .unwrap();
+    assert!(
+        loss.outages
+            .iter()
+            .all(|index| run.outages[*index].failed_over),
+        "{loss}"
     );
 }
 

@@ -32,7 +32,7 @@ pub(crate) struct Elections {
     /// Whether the cluster state became ok.
     pub(super) states: ByNode<bool>,
     pub(crate) links: ByNode<MasterLink>,
-    /// The master that a replica began to follow.
+    /// The master that a node began to follow, if any.
     pub(super) followed: ByNode<Option<NodeNumber>>,
     /// Replicas that moved to an orphaned master.
     pub(crate) migrations: Vec<Migration>,
@@ -186,11 +186,8 @@ impl Elections {
             Fact::FailoverUnable { why } if *why == FailoverObstacle::DataAge => {
                 self.old_data.add(node, at_us, ())
             }
-            Fact::Role {
-                replica_of: Some(master),
-                why,
-            } => {
-                let to = model.number(*master);
+            Fact::Role { replica_of, why } => {
+                let to = replica_of.and_then(|master| model.number(master));
                 self.followed.add(node, at_us, to);
                 if *why == RoleChange::ReplicaMigration {
                     let from = model.node(node).and_then(|now| now.replica_of);

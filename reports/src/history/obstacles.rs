@@ -20,6 +20,8 @@ pub(crate) enum Obstacle {
     NoReplica,
     /// The last replica had moved to this master.
     Migrated(NodeNumber, NodeNumber),
+    /// They follow another master now, or have returned without their `nodes.conf`.
+    ReplicasLeft(Vec<NodeNumber>),
     NoQuorum(Masters),
     ReplicasAbsent,
     /// They run, but reach no quorum of the masters.
@@ -80,6 +82,9 @@ impl History<'_> {
                 .is_none_or(|(_, master)| *master == Some(absence.node))
         });
         let count = replicas.clone().count();
+        if count == 0 && !absence.replicas.is_empty() {
+            return Some(Obstacle::ReplicasLeft(absence.replicas.clone()));
+        }
         if count == 0 {
             let mut before = log
                 .migrations
@@ -119,7 +124,12 @@ impl History<'_> {
         } else if log.fail_marks.during(absence.node, span).is_empty() {
             Some(self.why_not_marked(absence.node, span))
         } else {
-            Some(Obstacle::NotAsked)
+            let masters = log.masters.at(until_us.saturating_sub(1));
+            Some(if masters.quorum.is_met() {
+                Obstacle::NotAsked
+            } else {
+                Obstacle::NoQuorum(masters)
+            })
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use redrill::reports::measures::{Because, Story, StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::Event;
+use redrill::sim::trace::{Event, FaultKind};
 use redrill_node::Fact;
 
 use crate::edit::Edit;
@@ -185,8 +185,16 @@ impl Claim<'_> {
         let mut events = self.story.events.iter();
         let has_earlier_cause =
             events.any(|event| !event.because.is_empty() && event.at_ms < self.event.at_ms);
-        let recurs = self.recurs(&edit.run()?);
-        Some(if recurs && has_earlier_cause {
+        let other = edit.run()?;
+        let recurs = self.recurs(&other);
+        // Two steps can kill one node at once.
+        let mut faults = other.log.faults.iter();
+        let has_twin = faults.any(|fault| {
+            fault.at == self.event.at_ms
+                && matches!(fault.kind, FaultKind::Crash(_))
+                && fault.nodes[..] == self.nodes()
+        });
+        Some(if recurs && (has_earlier_cause || has_twin) {
             Finding::Replaced
         } else {
             confirmed_if(!recurs)

@@ -24,7 +24,7 @@ const LEAST_TIMEOUT_MS: u64 = 1000;
 const FIXED: &[(&str, &str)] = &[
     (
         "appendonly yes\nappendfsync always",
-        "Each write waits for the disk. Use CONFIG SET first: a node that starts with appendonly yes and no append-only file is empty.",
+        "Each write waits for the disk. If appendonly is off, use CONFIG SET first: a node that starts with appendonly yes and no append-only file is empty.",
     ),
     (
         "appendfsync everysec",
@@ -145,7 +145,8 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
             Some(TradeOff {
                 family: setting.name,
                 settings: vec![setting],
-                cautions: change.cautions,
+                // The first is about the way.
+                cautions: change.cautions.into_iter().skip(1).collect(),
             })
         })
 }

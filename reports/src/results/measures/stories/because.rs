@@ -52,7 +52,7 @@ pub enum Because {
 impl Because {
     pub(super) fn of_obstacle(obstacle: &Obstacle) -> Vec<Self> {
         vec![match obstacle {
-            Obstacle::NoReplica => Self::NoReplica,
+            Obstacle::NoReplica | Obstacle::ReplicasLeft(_) => Self::NoReplica,
             Obstacle::Migrated(..) => Self::ReplicaMigration,
             Obstacle::NoQuorum(_) => Self::NoQuorum,
             Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority => Self::ReplicaAbsent,

@@ -1,6 +1,7 @@
 //! How an outage ended, and what stood in the way of a failover.
 
 use redrill_node::FailoverKind;
+use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{FaultKind, NodeNumber};
 
 use crate::history::{Cause, History, NOTABLE_US, Obstacle, Outage, State, Stretch};
@@ -93,7 +94,12 @@ impl<'a> Course<'a> {
                 .unwrap_or(Ending::Stayed);
         };
         let back_us = absence.span.to_us;
+        // A node that was told to stop while it loaded its data runs only for a moment.
+        let next = history
+            .nodes
+            .absence_at(absence.node, back_us.saturating_add(CRON_US));
         let is_back = !absence.is_displaced
+            && next.is_none_or(|next| next.is_paused || next.span.from_us >= outage.span.to_us)
             && back_us <= end_us.min(outage.span.to_us)
             && back_us < history.times.healed_us();
         let until_us = if is_back { back_us } else { end_us };

@@ -145,7 +145,11 @@ impl Group<'_> {
             Some(Obstacle::Replicas(replicas)) => {
                 replicas.iter().map(|(replica, _)| *replica).collect()
             }
-            Some(Obstacle::Forgotten(nodes) | Obstacle::SlowVoters(_, nodes, _)) => nodes.clone(),
+            Some(
+                Obstacle::Forgotten(nodes)
+                | Obstacle::ReplicasLeft(nodes)
+                | Obstacle::SlowVoters(_, nodes, _),
+            ) => nodes.clone(),
             Some(
                 Obstacle::Migrated(..)
                 | Obstacle::NoReplica

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::Fact;
+use redrill_sim::log::supervised::Happening;
 use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, Phase, Record, Trace};
 use redrill_sim::weather::WeatherKind;
 
 use super::{Because, StoryEvent, StoryEventKind, list};
-use crate::history::since_ms;
+use crate::history::{Span, since_ms};
 
 pub(super) struct Log<'t> {
     pub(super) trace: &'t Trace,
@@ -144,6 +145,35 @@ impl<'t> Log<'t> {
         let words = words[..list.unwrap_or(words.len())].to_owned();
         infos.fold(words, |words, info| {
             words.replace(&format!(" ({})", info.address), "")
+        })
+    }
+
+    /// The first time in a span that a probe stopped a node, or that it lost its files. No step says that.
+    pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<StoryEvent> {
+        let first = self
+            .trace
+            .records
+            .partition_point(|record| record.at_us < span.from_us);
+        let mut during = (first..)
+            .zip(&self.trace.records[first..])
+            .take_while(|(_, record)| record.at_us < span.to_us);
+        during.find_map(|(index, record)| {
+            let predicate = if matches!(record.event, Event::DiskErased { node } if node == master)
+            {
+                "lost its files, and with them its node id"
+            } else {
+                &record
+                    .event
+                    .supervised()
+                    .filter(|seen| seen.node == master && seen.what == Happening::ProbeFailed)?
+                    .words
+            };
+            Some(self.event(
+                index,
+                StoryEventKind::Change,
+                &[master],
+                format!("{} {predicate}.", self.name(master)),
+            ))
         })
     }
 

@@ -16,6 +16,9 @@ pub(super) fn words(obstacle: &Obstacle, master: &str, model: &ClusterModel<'_>)
             let [replica, to] = [*replica, *to].map(|node| model.name(node));
             format!("{replica} had migrated to {to}, and {master} had no other replica")
         }
+        Obstacle::ReplicasLeft(replicas) => {
+            format!("{} no longer replicated {master}", model.names(replicas))
+        }
         Obstacle::NoQuorum(masters) => majority_words(*masters),
         Obstacle::ReplicasAbsent => "the replicas were down or cut off too".to_owned(),
         Obstacle::ReplicasInMinority => {

@@ -69,6 +69,9 @@ impl<'a> Loss<'a> {
         let outage = group.first.outage;
         group.all.len() == 1
             && !outage.is_knock_on()
+            && self
+                .failover()
+                .is_none_or(|failover| outage.span.contains(failover.promotion.at_us))
             && outage
                 .slots
                 .iter()

@@ -25,10 +25,14 @@ impl Group<'_> {
             events.extend(self.minority(log, absence));
         }
         events.extend(self.wait_for_voters(log));
+        events.extend(log.twist(self.first.outage.main.node, self.first.outage.measured()));
         events.extend(self.notice(log));
         events.extend(self.fail_mark(log));
         for (index, stretch) in self.first.further.iter().enumerate() {
-            let time = self.time(|course| course.further[index].total_us);
+            let mut time = self.time(|course| course.further[index].total_us);
+            if stretch.span.length_us() > stretch.total_us + AT_ONCE_US {
+                time += " in all";
+            }
             let text = format!("For {time}, {}.", self.clause(*stretch));
             let kind = if stretch.state == State::Losing {
                 Kind::Losing
@@ -73,8 +77,16 @@ impl Group<'_> {
             return Vec::new();
         };
         let mut events = replicas::events(self.history, log, &self.replicas(), index);
-        if self.first.outage.fault.is_none() {
-            let text = format!("From now on, {}.", self.clause(self.first.outage.main));
+        let outage = self.first.outage;
+        if outage.fault.is_none() {
+            let first = outage
+                .stretches
+                .iter()
+                .find(|stretch| stretch.span.to_us > absence.span.from_us);
+            let text = format!(
+                "From now on, {}.",
+                self.clause(*first.unwrap_or(&outage.main))
+            );
             events.push(log.event(index, Kind::Fault, &self.masters(), text));
         }
         events

@@ -122,6 +122,9 @@ fn trouble(
         .or(has_new_role.then_some(role_us))?;
     let last = later.last().map_or(MasterLink::Lost, |(_, link)| *link);
     let state = match last {
+        MasterLink::SyncStarted if later.iter().filter(|(_, link)| *link == last).count() > 2 => {
+            "had begun one sync after another"
+        }
         MasterLink::SyncStarted => "was still in a sync",
         MasterLink::Loading => "was loading a full sync",
         MasterLink::Refused => "could not read the snapshot of its master",
