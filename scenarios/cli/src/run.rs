@@ -351,6 +351,7 @@ fn report(
                 .iter()
                 .for_each(|(_, timeline)| timeline.print());
             human::print(summary, folder, arguments.view);
+            output::result(&crate::why::lab_line(summary, drill, folder).unwrap_or_default());
             output::result(&why.text(summary, Some(&drill.invocation()), arguments.view.details));
             Ok(())
         }

@@ -1,8 +1,12 @@
 //! What `run` and `replay` add to a summary: the story of a key, what would help, and the commands that tell more.
 
+use std::path::Path;
+
+use redrill::Drill;
+use redrill::reports::html::seed_folder;
 use redrill::reports::measures::Story;
 use redrill::reports::remedies::{Harm, Remedies};
-use redrill::reports::summary::{Invocation, Summary, command_line};
+use redrill::reports::summary::{DrillOutcome, Invocation, Summary, command_line};
 use serde::Serialize;
 
 /// In JSON, these are further fields of the summary.
@@ -69,4 +73,30 @@ fn tune_command(summary: &Summary, invocation: Option<&Invocation>) -> Option<St
     }
     words.extend(["--pause".to_owned(), format!("{seconds}s")]);
     Some(command_line(&words))
+}
+
+/// The line with the command that opens the worst run of a failed drill. The lab runs no programs, and chooses no world.
+pub(crate) fn lab_line(summary: &Summary, drill: &Drill, folder: Option<&Path>) -> Option<String> {
+    let seed = summary
+        .worst_seed()
+        .filter(|_| summary.outcome != DrillOutcome::Pass)?;
+    let invocation = drill.invocation();
+    let mut words = vec!["redrill".to_owned(), "lab".to_owned()];
+    if invocation.world.is_none() && drill.scenario().program_clients().next().is_none() {
+        words.extend([
+            invocation.drill.clone(),
+            "--seed".to_owned(),
+            seed.to_string(),
+        ]);
+        words.extend(invocation.overrides());
+        words.extend(invocation.further);
+    } else {
+        let folders = [folder?.join(seed_folder(seed)), folder?.to_owned()];
+        let log = folders
+            .map(|folder| folder.join("events.ndjson"))
+            .into_iter()
+            .find(|log| log.exists())?;
+        words.push(log.display().to_string());
+    }
+    Some(format!("lab     {}\n", command_line(&words)))
 }

@@ -3,6 +3,7 @@
 //! A run without code of the user depends only on its seed, so we run it again for its report. The user's code may depend on
 //! more, so we keep the event log of the worst run so far, which costs memory for one more run.
 
+use std::io::BufWriter;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
@@ -13,6 +14,7 @@ use redrill_reports::summary::{Assessment, DrillOutcome, RunSummary, Summary};
 use redrill_sim::checkers::Findings;
 use redrill_sim::panics::{self, Panic};
 use redrill_sim::trace::{Event, Trace};
+use redrill_sim::{WorldKind, trace_io};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::rerun::{Rerun, selected_seed, target_folder};
@@ -21,7 +23,7 @@ use super::{Drill, warnings};
 use crate::drill::stand_ins::replace_passwords;
 use crate::run::RunDrillError;
 use crate::run::finished::FinishedRun;
-use crate::run::outcome::{DRILL_FILE, Outcome};
+use crate::run::outcome::{DRILL_FILE, LOG_FILE, Outcome};
 
 /// All that the files of a run need.
 struct Kept {
@@ -182,6 +184,10 @@ impl Drill {
         let folder = target_folder()?.join("redrill").join(name);
         std::fs::create_dir_all(&folder).ok()?;
         std::fs::write(folder.join(DRILL_FILE), drill).ok()?;
+        if self.used_world() != WorldKind::Event {
+            let log = std::fs::File::create(folder.join(LOG_FILE)).ok()?;
+            trace_io::write(kept.trace.as_ref()?, BufWriter::new(log)).ok()?;
+        }
         let path = folder.join("report.html");
         std::fs::write(&path, report).ok().map(|()| path)
     }
@@ -190,7 +196,7 @@ impl Drill {
     fn panic_again(&self, panic: &Panic, kept: &Kept) -> ! {
         let files = self
             .save(kept)
-            .map(|report| Outcome::files_in_words(&report));
+            .map(|report| Outcome::files_in_words(&report, kept.summary.seed));
         panic!(
             "seed {}: {}\n  at {}\n  repeat: {}\n{}",
             kept.summary.seed,

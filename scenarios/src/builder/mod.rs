@@ -13,6 +13,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use redrill_reports::advice::Advice;
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::judge::programs::OwnEnds;
 use redrill_sim::limits::RUNS;
@@ -22,7 +23,9 @@ use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind};
 
 use crate::advice::rehearsal;
+use crate::advice::repair::of_run::Patient;
 use crate::advice::runbook;
+use crate::advice::trial::Trial;
 use crate::drill::node_patterns::ZoneRule;
 use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;
@@ -174,11 +177,13 @@ impl Drill {
         Self::read_for(file, overrides, servers)
     }
 
-    /// If it takes its cluster from another file: the text of one drill that has both, without their passwords.
+    /// If it has overrides, or takes its cluster from another file: the text of one drill that has all, without their passwords.
     #[doc(hidden)]
     #[must_use]
-    pub fn merged_with_its_cluster(&self) -> Option<String> {
-        self.loaded.cluster_text.as_ref()?;
+    pub fn merged(&self) -> Option<String> {
+        if self.loaded.cluster_text.is_none() && self.overrides.is_empty() {
+            return None;
+        }
         let mut keys = self.keys();
         drill::stand_ins::replace_passwords(&mut keys);
         Some(keys.to_string())
@@ -240,7 +245,8 @@ impl Drill {
     }
 
     /// For changes that do not decide whether a program ends by itself. Finding that out takes a long run.
-    pub(crate) fn with_changes(&self, changes: &[String]) -> Result<Self, InvalidDrill> {
+    #[doc(hidden)]
+    pub fn with_changes(&self, changes: &[String]) -> Result<Self, InvalidDrill> {
         let mut drill = self.clone();
         drill.overrides.extend_from_slice(changes);
         Ok(Self {
@@ -530,12 +536,31 @@ impl Drill {
         rehearsal::rehearse(&self.layout(options.hosts)?.with_real_names(), options)
     }
 
+    /// The repair of a run whose faults go on at its end, and the run with it. `None` if it needs none, or there is none.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn repaired_at_end(&self, seed: u64) -> Option<(Advice, RunSummary)> {
+        let patient = Patient {
+            layout: &self.layout(&[]).ok()?,
+            scenario: self.scenario(),
+            seed,
+            after_healing: false,
+        };
+        let repair = patient.repair(&Trial::run(self.scenario(), seed).ok()?)?;
+        Some((
+            patient.advice(&repair.change, &repair.trial),
+            repair.trial.summary,
+        ))
+    }
+
     pub(crate) fn layout(&self, hosts: &[ZoneRule]) -> Result<Layout, String> {
         Layout::of(self.keys(), &self.servers, hosts)
     }
 
     /// The drill as it was written, with its overrides.
-    pub(crate) fn keys(&self) -> toml::Table {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keys(&self) -> toml::Table {
         drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
     }
 

@@ -43,11 +43,19 @@ impl FinishedRun<'_> {
     /// The report of this run as an HTML page; `None` if the run was aborted.
     #[must_use]
     pub fn report(&self) -> Option<String> {
+        self.report_at(None)
+    }
+
+    /// With a time of the drill, the page opens at that.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn report_at(&self, opens_ms: Option<u32>) -> Option<String> {
         let explanations = explanations(std::slice::from_ref(self.summary));
         let report = self.report_data(&explanations)?;
-        Some(html::report_with_errors(
+        Some(html::report_with(
             &report,
             Some(&self.summary.client_errors),
+            opens_ms,
         ))
     }
 

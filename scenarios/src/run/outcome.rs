@@ -5,12 +5,17 @@ use std::path::{Path, PathBuf};
 
 use redrill_reports::measures::Story;
 use redrill_reports::remedies::Harm;
-use redrill_reports::summary::{DrillOutcome, Failure, Invocation, RunSummary, Summary};
+use redrill_reports::summary::{
+    DrillOutcome, Failure, Invocation, RunSummary, Summary, command_line,
+};
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 
 /// The name of the drill of a failed run, beside its report.
 pub(crate) const DRILL_FILE: &str = "drill.toml";
+
+/// Its event log, if the lab could not repeat the run from that drill alone.
+pub(crate) const LOG_FILE: &str = "events.ndjson";
 
 /// The results of all runs of a drill.
 #[derive(Clone, PartialEq, Debug)]
@@ -34,10 +39,16 @@ impl Outcome {
         }
     }
 
-    pub(crate) fn files_in_words(report: &Path) -> String {
-        let drill = report.with_file_name(DRILL_FILE);
+    pub(crate) fn files_in_words(report: &Path, seed: u64) -> String {
+        let [drill, log] = [DRILL_FILE, LOG_FILE].map(|name| report.with_file_name(name));
+        let quoted = |path: &Path| command_line(&[path.display().to_string()]);
+        let opened = if log.exists() {
+            quoted(&log)
+        } else {
+            format!("{} --seed {seed}", quoted(&drill))
+        };
         format!(
-            "  report: {}\n  drill:  {}\n",
+            "  report: {}\n  drill:  {}\n  lab:    redrill lab {opened}\n",
             report.display(),
             drill.display()
         )
@@ -110,8 +121,8 @@ impl fmt::Display for Outcome {
             for failure in failures.iter().take(1) {
                 writeln!(formatter, "  repeat: {}", failure.repeat)?;
             }
-            if let Some(report) = report.take_if(|_| *seed == reported_seed) {
-                formatter.write_str(&Self::files_in_words(report))?;
+            if let Some((report, seed)) = report.take_if(|_| *seed == reported_seed).zip(*seed) {
+                formatter.write_str(&Self::files_in_words(report, seed))?;
             }
         }
         let mut others: Vec<u64> = failed
@@ -134,7 +145,7 @@ impl fmt::Display for Outcome {
             write!(
                 formatter,
                 "\nseed {seed}:\n{}",
-                Self::files_in_words(report)
+                Self::files_in_words(report, seed)
             )?;
         }
         Ok(())

@@ -44,8 +44,8 @@ pub use slots::{SlotCoverage, SlotGroup, SlotSpan};
 pub struct Model {
     pub header: Header,
     pub run: Span,
-    /// The start of the first fault, or of the load if there is no fault. Reports count time from
-    /// here.
+    /// The start of the first fault, or of the load if there is no fault. The timelines of the terminal
+    /// and of picture files count from here.
     pub origin_us: u64,
     /// The part that reports show first: from 2 s before the first fault to 2 s after recovery.
     pub window: Span,
@@ -117,6 +117,11 @@ impl Model {
             programs: programs::lanes(trace, run),
             short_names: names.short.clone(),
         }
+    }
+
+    /// When the drill began. Pages count from here, as steps and stories do.
+    pub(crate) fn began_us(&self) -> u64 {
+        origin(&[], &self.phases)
     }
 
     /// All nodes, zone by zone.

@@ -118,7 +118,7 @@ impl Harm {
         }
     }
 
-    pub(super) fn words(self, mean: Value) -> String {
+    pub(crate) fn words(self, mean: Value) -> String {
         if matches!(self, Self::OutageMs | Self::WriteGapMs) && mean.value > 0.0 {
             return mean.rough_time();
         }

@@ -80,7 +80,7 @@ impl Remedies {
         text
     }
 
-    fn headline(&self) -> String {
+    pub(crate) fn headline(&self) -> String {
         let tried = counted(self.tried.len() as u64, "change");
         if self.tried.is_empty() {
             format!(
@@ -100,18 +100,22 @@ impl Remedies {
         }
     }
 
-    fn lines_of(&self, remedy: &Remedy, has_details: bool) -> String {
-        let changes = |harms: &[Harm]| {
-            let each = harms.iter().map(|harm| {
-                format!(
-                    "{} from {} to {}",
-                    harm.name(),
-                    harm.words(self.as_it_is[harm]),
-                    harm.words(remedy.means[harm])
-                )
-            });
-            list(&each.collect::<Vec<_>>())
-        };
+    /// `outage from 8 s to 3 s`
+    pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm]) -> String {
+        let each = harms.iter().map(|harm| {
+            format!(
+                "{} from {} to {}",
+                harm.name(),
+                harm.words(self.as_it_is[harm]),
+                harm.words(remedy.means[harm])
+            )
+        });
+        list(&each.collect::<Vec<_>>())
+    }
+
+    /// As sentences, without its cautions.
+    pub(crate) fn prices(&self, remedy: &Remedy, has_details: bool) -> Vec<String> {
+        let changes = |harms: &[Harm]| self.changes(remedy, harms);
         let (bounded, exact): (Vec<Harm>, Vec<Harm>) = remedy.increases.iter().partition(|harm| {
             let [before, after] = [self.as_it_is[harm], remedy.means[harm]];
             after.value <= before.value || before.at_least
@@ -134,13 +138,21 @@ impl Remedies {
         if prices.is_empty() && remedy.cautions.is_empty() {
             prices.push("The runs showed none.".to_owned());
         }
-        prices.extend_from_slice(&remedy.cautions);
+        prices
+    }
+
+    fn lines_of(&self, remedy: &Remedy, has_details: bool) -> String {
         let options = remedy
             .set
             .iter()
             .map(|set| command_line(&["--set".to_owned(), set.clone()]));
-        labelled("   cuts   ", &changes(&remedy.reduces))
-            + &labelled("   price  ", &prices.join(" "))
+        labelled("   cuts   ", &self.changes(remedy, &remedy.reduces))
+            + &labelled(
+                "   price  ",
+                &[self.prices(remedy, has_details), remedy.cautions.clone()]
+                    .concat()
+                    .join(" "),
+            )
             + &format!(
                 "   use    {}\n",
                 options.collect::<Vec<_>>().join(" \\\n          ")

@@ -52,6 +52,7 @@ pub use mistakes::Mistakes;
 pub use old_data::lost_unsaved;
 pub use outages::{OutageReason, ShardOutage};
 pub use side_effects::SideEffect;
+pub(crate) use stories::list;
 pub use stories::{Because, Story, StoryEvent, StoryEventKind};
 pub(crate) use subjects::Sample;
 pub use unanswered::Unanswered;

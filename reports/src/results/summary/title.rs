@@ -22,6 +22,9 @@ impl Assessment<'_> {
             None => self.course(),
         };
         match self.loss() {
+            Some(loss) if self.worst().is_none() && self.unlimited_loss().is_some() => {
+                format!("{what}; {loss}, with no limit set")
+            }
             Some(loss) => format!("{what}; {loss}"),
             None => what,
         }

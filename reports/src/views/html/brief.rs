@@ -2,7 +2,7 @@
 
 use maud::{DOCTYPE, Markup, html};
 
-use super::sections::{Column, drill_name, table};
+use super::sections::{Column, table};
 use super::sweep::{CHARTS, POLICY, figure};
 use crate::drawing::font_faces;
 use crate::experiments::brief::{Block, Brief};
@@ -37,7 +37,7 @@ pub fn brief_report(brief: &Brief, charted: Charted<'_>, command: &str, file: &s
         html lang="en" {
             (super::head(&brief.name, POLICY, &styles))
             body {
-                header.page.brief { (drill_name(&brief.name, None)) }
+                (super::header::plain(&brief.name, None))
                 main {
                     (super::lead::headline(verdict, class, &brief.headline, &basis))
                     (figure(&variants, 0))

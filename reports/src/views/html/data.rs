@@ -6,16 +6,17 @@ use std::collections::BTreeMap;
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
 
-use super::moments::Moments;
+use super::RunReport;
+use super::stage::Stage;
 use crate::drawing::model::{
     Bucket, ClientActivity, Doing, EventKind, EventLine, FAILURES, Importance, Model, NodeTimeline,
-    Problem, Role, SlotGroup, Span,
+    Problem, Role, Span,
 };
 use crate::drawing::theme::{INK, SOFT_INK, Shape, mark, rank};
 use crate::views::timeline::MAX_FAILOVERS;
 use redrill_node::LogLevel;
 use redrill_sim::scenario::CrashKind;
-use redrill_sim::trace::{FaultSource, NodeNumber, PauseKind, Phase, Trace};
+use redrill_sim::trace::{NodeNumber, PauseKind};
 
 /// With more events than this, details are omitted to keep the file small.
 const MAX_EVENTS: usize = 12_000;
@@ -30,8 +31,8 @@ const SOME_NODES: usize = 20;
 #[derive(Serialize)]
 pub(super) struct Data {
     origin: u64,
-    /// What times count from.
-    since: &'static str,
+    /// The time at which a shared page opens.
+    pub(super) opens: Option<u64>,
     run: [u64; 2],
     window: [u64; 2],
     zones: Vec<ZoneData>,
@@ -44,7 +45,6 @@ pub(super) struct Data {
     /// If there are more failovers in the visible part, the others are only counted.
     #[serde(rename = "mostFailovers")]
     most_failovers: usize,
-    slots: Vec<SlotData>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     programs: Vec<ProgramData>,
     clients: Option<ClientData>,
@@ -52,7 +52,8 @@ pub(super) struct Data {
     kinds: Vec<(EventKind, Shape, String, u8, &'static str)>,
     events: Vec<EventData>,
     strings: Vec<String>,
-    moments: Option<Moments>,
+    #[serde(flatten)]
+    stage: Stage,
     /// Number of events that were omitted.
     #[serde(skip)]
     pub(super) left_out: usize,
@@ -62,8 +63,8 @@ pub(super) struct Data {
 #[derive(Serialize)]
 struct FaultData {
     label: String,
-    /// Start, end, whether it has a duration, description, and the step unless it is weather.
-    spans: Vec<(u64, u64, bool, String, Option<u16>)>,
+    /// Start, end, whether it has a duration, and description.
+    spans: Vec<(u64, u64, bool, String)>,
 }
 
 #[derive(Serialize)]
@@ -98,15 +99,6 @@ struct FailoverData {
     title: String,
     won: u64,
     phases: Vec<(&'static str, u64, u64)>,
-}
-
-#[derive(Serialize)]
-struct SlotData {
-    label: String,
-    count: u32,
-    /// Start, end, numbers of slots (served, isolated, not served, served by several nodes),
-    /// description.
-    spans: Vec<(u64, u64, u16, u16, u16, u16, usize)>,
 }
 
 #[derive(Serialize)]
@@ -157,14 +149,14 @@ impl Strings {
 }
 
 impl Data {
-    pub(super) fn of(model: &Model, trace: &Trace) -> Self {
+    /// See [`Stage::of`] for `hosts`.
+    pub(super) fn of(model: &Model, run: &RunReport<'_>, hosts: Option<&[Option<String>]>) -> Self {
         let mut strings = Strings::default();
         let mut nodes: Vec<(NodeNumber, NodeData)> = model
             .nodes()
             .map(|node| (node.number, node_data(model, node, &mut strings)))
             .collect();
         nodes.sort_by_key(|(number, _)| *number);
-        let slots = slots(model, &mut strings);
         let drawn = model.nodes_to_draw(model.run, ALL_NODES, SOME_NODES);
         let zones = model
             .zones_of(&drawn)
@@ -175,8 +167,8 @@ impl Data {
             });
         let (events, left_out) = events(model, &mut strings);
         Self {
-            origin: model.origin_us,
-            since: "first fault",
+            origin: model.began_us(),
+            opens: None,
             run: ends(model.run),
             window: ends(model.window),
             zones: zones.collect(),
@@ -193,29 +185,14 @@ impl Data {
                 .collect(),
             failovers: failovers(model),
             most_failovers: MAX_FAILOVERS,
-            slots,
             programs: programs(model, &mut strings),
             clients: clients(model),
             kinds: EventKind::ALL.iter().map(|&kind| kind_data(kind)).collect(),
             events,
             strings: strings.texts,
-            moments: Moments::of(model, trace),
+            stage: Stage::of(model, run, hosts),
             left_out,
         }
-    }
-
-    /// An edit can change the first fault, so the lab shows the whole drill, with the times of its steps.
-    pub(super) fn for_lab(mut self, trace: &Trace, hosts: &[Option<String>]) -> Self {
-        let mut records = trace.records.iter();
-        if let Some(began) = records.find(|record| record.event.begins(Phase::Disturb)) {
-            self.origin = began.at_us;
-            self.since = "the start";
-            self.window = [began.at_us, self.run[1]];
-        }
-        if let Some(moments) = &mut self.moments {
-            moments.name_hosts(hosts);
-        }
-        self
     }
 
     pub(super) fn json(&self) -> String {
@@ -327,11 +304,7 @@ fn faults(model: &Model) -> Vec<FaultData> {
             spans: (group.faults.iter())
                 .map(|fault| {
                     let [from, to] = ends(fault.span);
-                    let step = match fault.source {
-                        FaultSource::Step(step) => Some(step),
-                        FaultSource::Weather(_) => None,
-                    };
-                    (from, to, fault.lasts, fault.words.clone(), step)
+                    (from, to, fault.lasts, fault.words.clone())
                 })
                 .collect(),
         })
@@ -354,38 +327,6 @@ fn failovers(model: &Model) -> Vec<FailoverData> {
                 .phases
                 .iter()
                 .map(|(phase, span)| (phase.name(), span.from_us, span.to_us))
-                .collect(),
-        })
-        .collect()
-}
-
-fn slots(model: &Model, strings: &mut Strings) -> Vec<SlotData> {
-    let rows: Vec<&SlotGroup> = if model.slots.groups.len() > 24 {
-        vec![&model.slots.all]
-    } else {
-        model.slots.groups.iter().collect()
-    };
-    rows.into_iter()
-        .map(|row| SlotData {
-            label: crate::views::timeline::range_words(row),
-            count: row.slot_count(),
-            spans: row
-                .spans
-                .iter()
-                .map(|span| {
-                    let [from, to] = ends(span.span);
-                    let words =
-                        strings.index(&crate::views::timeline::slot_span_words(model, span));
-                    (
-                        from,
-                        to,
-                        span.served,
-                        span.isolated,
-                        span.unserved,
-                        span.contested,
-                        words,
-                    )
-                })
                 .collect(),
         })
         .collect()

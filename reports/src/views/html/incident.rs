@@ -7,8 +7,8 @@ use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
 use super::diagnostics;
-use super::map;
 use super::sections::{self, Column::Words};
+use super::stage::{self, still};
 use crate::diagnostics::{Answer, Severity};
 use crate::experiments::rehearsal::PlacedNode;
 use crate::results::measures::Measures;
@@ -183,10 +183,10 @@ pub fn incident_page(
         .is_some_and(|worst| worst.severity == Severity::Outage);
     let shows_nodes = !nodes.is_empty() && !is_past;
     let body = html! {
-        header.page { h1 { (title) } }
+        (super::header::plain(title, None))
         main {
             (diagnostics::headline(answer))
-            @if shows_nodes { (map::with_problem(nodes, answer)) }
+            @if shows_nodes { (still::with_problem(nodes, answer)) }
             @if let Some(lanes) = details.timeline { (timeline(lanes, answer)) }
             @if let Some(compared) = details.comparison { (comparison(compared)) }
             h2.unseen { "Diagnostics" }
@@ -197,7 +197,7 @@ pub fn incident_page(
         }
         footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) "." }
     };
-    super::page(title, &[STYLE, map::STYLE].concat(), &body)
+    super::page(title, &[STYLE, stage::STYLE].concat(), &body)
 }
 
 fn from_logs(incident: &IncidentReport<'_>, details: &IncidentDetails<'_>) -> Markup {
@@ -225,9 +225,8 @@ const STYLE: &str = "
 .statements li { display: grid; grid-template-columns: 7em minmax(0, 3fr) minmax(0, 2fr); gap: 0 12px; padding: 6px 0; border-bottom: 1px solid var(--rule); }
 .statements .when { font-variant-numeric: tabular-nums; color: var(--soft); }
 .statements .untimed .what { grid-column: 1 / 3; }
-h1 { font-size: 15px; color: var(--soft); }
 main > .command, .lanes { margin-top: 16px; }
-.lanes strong { color: var(--bad); } .lane.marked { outline: 2px solid var(--bad); }
+.lanes strong { color: var(--bad-ink); } .lane.marked { outline: 2px solid var(--bad); }
 .what, ul li { overflow-wrap: anywhere; }
 .comparison { max-width: 820px; }
 .follows { color: var(--soft); font-style: italic; }
@@ -240,7 +239,7 @@ main > .command, .lanes { margin-top: 16px; }
 .legend { border: none; padding-left: 0; }
 .legend i { width: 18px; height: 10px; }
 i.as-master { background: var(--master); } i.as-replica { background: var(--replica); } i.unknown-time { background: var(--gone); outline: 1px solid var(--rule); }
-i.state-fail { background: var(--detection); } i.down { background: repeating-linear-gradient(45deg, var(--bad) 0 4px, var(--paper) 4px 6px); }
+i.state-fail { background: var(--bad); } i.down { background: repeating-linear-gradient(45deg, var(--bad) 0 4px, var(--paper) 4px 6px); }
 i.line { background: var(--ink); width: 2px; } .lane i.line { top: 0; bottom: 0; }
 #log ~ .events td { vertical-align: top; }
 tr:target { background: var(--band); }

@@ -6,18 +6,21 @@
 mod advice;
 mod brief;
 mod data;
+mod debrief;
 mod diagnostics;
+mod header;
 mod histogram;
 mod incident;
 mod lead;
-mod map;
-mod moments;
+mod observed;
 mod programs;
 mod rehearsal;
+mod remedies;
 mod run_view;
 mod runs;
 mod script;
 mod sections;
+mod stage;
 mod stories;
 mod sweep;
 
@@ -28,6 +31,7 @@ use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Trace;
 
 use crate::drawing::model::Model;
+use crate::experiments::remedies::Harm;
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, all_of_run};
 use crate::results::measures::Measures;
 use crate::results::summary::{Assessment, DrillOutcome, RunSummary};
@@ -35,11 +39,17 @@ use crate::views::timeline;
 #[doc(hidden)]
 pub use brief::brief_report;
 use data::Data;
+#[doc(hidden)]
+pub use debrief::{Attempt, debrief};
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
     Statement, Timeline, incident_page,
 };
+#[doc(hidden)]
+pub use observed::Observed;
 pub use rehearsal::rehearsal_report;
+#[doc(hidden)]
+pub use remedies::remedies;
 #[doc(hidden)]
 pub use run_view::LiveRun;
 pub use runs::{RunsReport, runs_report, seed_folder};
@@ -51,7 +61,7 @@ const STYLE: &str = include_str!("report.css");
 
 /// The style sheet of the pages that show one run.
 #[doc(hidden)]
-pub const RUN_STYLES: [&str; 2] = [STYLE, include_str!("picture.css")];
+pub const RUN_STYLES: [&str; 3] = [STYLE, stage::STYLE, include_str!("run.css")];
 
 /// The content of a run's report.
 #[derive(Clone, Copy, Debug)]
@@ -103,13 +113,18 @@ fn page(title: &str, styles: &str, body: &Markup) -> String {
 /// Creates the report of a run as an HTML document.
 #[must_use]
 pub fn report(run: &RunReport<'_>) -> String {
-    report_with_errors(run, None)
+    report_with(run, None, None)
 }
 
-/// The event log does not say whether a script has failed. `client_errors` replaces those that it has.
+/// The event log does not say whether a script has failed. `client_errors` replaces those that it has. With `opens_ms`, the
+/// page opens at this time of the drill.
 #[doc(hidden)]
 #[must_use]
-pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>) -> String {
+pub fn report_with(
+    run: &RunReport<'_>,
+    client_errors: Option<&[String]>,
+    opens_ms: Option<u32>,
+) -> String {
     let model = Model::new(run.trace, run.findings, run.measures);
     let expected = run.trace.header.expected.as_ref();
     // The page does not show the hash.
@@ -124,18 +139,21 @@ pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>)
         summary.client_errors = errors.to_vec();
     }
     let assessment = Assessment::new([&summary], &run.all_expectations());
-    let data = Data::of(&model, run.trace);
+    let mut data = Data::of(&model, run, None);
+    data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);
+    let why = stories::of_run(&assessment, run);
     let title = format!("{} (seed {})", model.header.drill, model.header.seed);
     let body = html! {
         a.skip href="#timeline" { "To the timeline" }
-        (sections::head(&model.header.drill, model.header.question.as_deref()))
+        (header::of_run(&model.header.drill, model.header.question.as_deref()))
         main {
             (lead::headline_of_runs(&assessment, &html! { "This is a simulation of " (model.header.nodes_in_words()) "." }))
-            (opening(&model))
+            (opening(&why, std::slice::from_ref(&summary)))
             (lead::of_runs(&assessment, &timeline::facts(&model)))
             (sections::command(run.command))
             (sections::verdicts(&model, run, &assessment))
             (advice::repair(run.measures.aftermath.as_ref().and_then(|left| left.repair.as_ref())))
+            (details(&model))
             (programs::section(&model, run))
             (sections::rules(&model, run))
             (sections::expectations(run))
@@ -150,7 +168,7 @@ pub fn report_with_errors(run: &RunReport<'_>, client_errors: Option<&[String]>)
         }
         (data.scripts())
     };
-    page(&title, RUN_STYLES[1], &body)
+    page(&title, &RUN_STYLES[1..].concat(), &body)
 }
 
 /// The page cannot load anything, whatever the names in a drill contain.
@@ -158,18 +176,25 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
                       script-src 'unsafe-inline'; img-src data:; base-uri 'none'; \
                       form-action 'none'";
 
-fn opening(model: &Model) -> Markup {
+fn opening(why: &Markup, runs: &[RunSummary]) -> Markup {
+    html! {
+        div.opening.bench {
+            div.run { (run_view::picture()) }
+            section.side aria-label="Why" tabindex="0" {
+                div #why { (why) }
+                @if Harm::is_any_in(runs) { p.note { "To try remedies, add " code { "--what-helps" } " to " code { "redrill run" } "." } }
+            }
+        }
+    }
+}
+
+fn details(model: &Model) -> Markup {
     let still = timeline::svg_without_fonts(model, &timeline::Options::default());
     let below = html! {
         (sections::legend(model))
         noscript { (PreEscaped(still.unwrap_or_default())) }
     };
-    html! {
-        div.opening {
-            (run_view::picture())
-            (run_view::timeline(&model.header.drill, &below))
-        }
-    }
+    run_view::timeline(&model.header.drill, &below)
 }
 
 fn events_section(left_out: usize) -> Markup {
@@ -180,7 +205,7 @@ fn events_section(left_out: usize) -> Markup {
             }
         }
     };
-    run_view::events("After first fault", &note)
+    run_view::events(&note)
 }
 
 /// The CSS class, the symbol and the name of a verdict.

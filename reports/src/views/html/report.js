@@ -6,23 +6,6 @@ export const mountTimeline = (data, hooks) => {
   const escape = (text) => String(text).replace(/[&<>"']/g, (c) => "&#" + c.charCodeAt(0) + ";");
   const clamp = (value, low, high) => Math.min(Math.max(value, low), high);
 
-  // -- colour theme: light, dark, or that of the system -------------------------------------
-  const themeButton = by("theme");
-  const themes = ["auto", "light", "dark"];
-  let theme = "auto";
-  try { theme = localStorage.getItem("redrill-theme") || "auto"; } catch { /* Some browsers deny storage to local files. */ }
-  const applyTheme = () => {
-    if (theme === "auto") delete document.documentElement.dataset.theme;
-    else document.documentElement.dataset.theme = theme;
-    themeButton.textContent = "Theme: " + (theme === "auto" ? "system" : theme);
-  };
-  themeButton.addEventListener("click", () => {
-    theme = themes[(themes.indexOf(theme) + 1) % themes.length];
-    try { localStorage.setItem("redrill-theme", theme); } catch { /* See above. */ }
-    applyTheme();
-  });
-  applyTheme();
-
   for (const button of document.querySelectorAll("[data-copy]")) {
     button.addEventListener("click", async () => {
       const code = by(button.dataset.copy);
@@ -41,14 +24,14 @@ export const mountTimeline = (data, hooks) => {
   const withoutTrailingZeros = (text) => text.includes(".") ? text.replace(/\.?0+$/, "") : text;
   const at = (us) => {
     const ms = Math.round((us - D.origin) / 1000);
-    return (ms > 0 ? "+" : ms < 0 ? "−" : "") + (Math.abs(ms) / 1000).toFixed(3) + " s";
+    return (ms < 0 ? "−" : "") + (Math.abs(ms) / 1000).toFixed(3) + " s";
   };
   const duration = (us) => us >= 1e6 ? (us / 1e6).toFixed(2) + " s" : us >= 1e4 ? (us / 1e3).toFixed(0) + " ms" : (us / 1e3).toFixed(1) + " ms";
   const word = (index) => D.strings[index];
   const many = (count, noun) => count + " " + noun + (count === 1 ? "" : "s");
 
   const readEvents = () => D.events.map(([time, node, kind, important, level, text, short, note, about, group], index) => ({
-    index, time, node, kind, important: important === 1, level, text: word(text), short: word(short), note: note < 0 ? "" : word(note), about, group,
+    index, time, node, kind, rank: D.kinds[kind][3], important: important === 1, level, text: word(text), short: word(short), note: note < 0 ? "" : word(note), about, group,
   }));
   let events = readEvents();
   // Lists names like Model::listed: up to six, otherwise the first four.
@@ -98,7 +81,7 @@ export const mountTimeline = (data, hooks) => {
   };
 
   // -- drawing ------------------------------------------------------------------------------
-  const chart = by("chart"), main = by("main"), overview = by("overview"), tip = by("tip"), announcer = by("announcer");
+  const chart = by("chart"), main = by("main"), tip = by("tip"), announcer = by("announcer");
   const canvas = document.createElement("canvas").getContext("2d");
   const widths = new Map();
   const textWidth = (text, bold) => {
@@ -171,7 +154,7 @@ export const mountTimeline = (data, hooks) => {
     const ticks = [];
     for (let n = Math.ceil((from - D.origin) / 1e6 / step); n * step <= (to - D.origin) / 1e6 + 1e-9; n++) {
       const value = n * step, us = D.origin + value * 1e6;
-      const words = n === 0 ? "0 s" : (n < 0 ? "−" : "+") + withoutTrailingZeros(Math.abs(value).toFixed(4)) + " s";
+      const words = n === 0 ? "0 s" : (n < 0 ? "−" : "") + withoutTrailingZeros(Math.abs(value).toFixed(4)) + " s";
       ticks.push([l + (us - from) / (to - from) * (r - l), words, n === 0]);
     }
     return ticks;
@@ -183,20 +166,30 @@ export const mountTimeline = (data, hooks) => {
   const longestName = () => Math.max(...D.zones.flatMap((zone) => zone.nodes).map((node) => textWidth(D.nodes[node].short, true)));
 
   const draw = () => {
+    // The lab shows it only on request.
+    if (!chart.clientWidth) return;
     const W = Math.max(chart.clientWidth, 320);
     isWide = W >= 700;
     left = clamp(longestName() * 13.5 / 11 + 24, isWide ? 148 : 86, isWide ? 200 : 116);
     right = W - 14;
     hits = [];
     let y = 8, out = "";
-    const activeFaults = [], bars = [];
+    const activeFaults = [];
     const area = (l, t, r, b, html) => hits.push({ l, t, r: Math.max(r, l + 3), b, html });
+
+    const rules = ticks(view.from, view.to, left, right);
+    for (const [px, words, zero] of rules) {
+      const anchor = px > right - 20 ? "end" : px < left + 12 ? "start" : "middle";
+      if (zero) out += rect(px - textWidth(words, true) / 2 - 3, y + 2, px + textWidth(words, true) / 2 + 3, y + 18, "var(--paper)");
+      out += text(px, y + 13, words, zero ? "b" : "soft", anchor);
+    }
+    if (isWide) out += text(left - 12, y + 13, "time", "soft", "end");
+    y += 22;
 
     // Faults. Many similar ones share a row with one label.
     const rows = [], similar = [], faultsTop = y;
-    const faultBand = ([from, to, lasts, all, step], t, b, isSingle) => {
+    const faultBand = ([from, to, lasts, all], t, b, isSingle) => {
       const [l, r] = part(from, to);
-      if (step !== null) bars.push({ step, from, to, lasts, words: all, l, t, r, b });
       out += rect(l, t, Math.max(r, l + 3), b, "var(--fault-bar)") + rect(l, t, l + 3, b, "var(--fault)");
       area(l, t, r, b, `<div class="when">${at(from)}${lasts ? " to " + at(to) + ", " + duration(to - from) : ""}</div><b>${escape(all)}</b>`);
       activeFaults.push([l, r, isSingle && from >= view.from, isSingle && lasts && to <= view.to]);
@@ -287,57 +280,6 @@ export const mountTimeline = (data, hooks) => {
       y += 20;
     }
 
-    const rules = ticks(view.from, view.to, left, right);
-    for (const [px, words, zero] of rules) {
-      const anchor = px > right - 20 ? "end" : px < left + 12 ? "start" : "middle";
-      if (zero) out += rect(px - textWidth(words, true) / 2 - 3, y + 2, px + textWidth(words, true) / 2 + 3, y + 18, "var(--paper)");
-      out += text(px, y + 13, words, zero ? "b" : "soft", anchor);
-    }
-    if (isWide) out += text(left - 12, y + 13, "since " + D.since, "soft", "end");
-    y += 22;
-
-    // Slots come before the nodes, so that an outage is on the first screen in a cluster of any size.
-    out += heading(y, "slots: which node answers clients");
-    y += 28;
-    for (const row of D.slots) {
-      out += name(12, y + 12, row.label, left - 18, "soft", "start", isWide ? 11 : 9.5);
-      let before = "", paintedUntil = 0;
-      for (const span of row.spans) {
-        const [from, to, served, isolated, unserved, contested, label] = span;
-        if (!seen(from, to)) continue;
-        const [l, r] = part(from, to);
-        // A reshard has a span for each slot. Those in one pixel share a rectangle, unless something is wrong.
-        const isThin = r - l < 2 && row.spans.length > 40;
-        if (isThin && served === row.count) {
-          if (r > paintedUntil) out += rect(l, y, paintedUntil = l + 2, y + 16, "var(--served)");
-          continue;
-        }
-        if (r - l < 0.3 && row.spans.length > 400) continue;
-        let top = y;
-        for (const [count, fill, hatch] of [[served, "var(--served)"], [isolated, "var(--isolated)", "isolated"], [contested, "var(--contested)", "stalled"], [unserved, "var(--unserved)"]]) {
-          if (!count) continue;
-          const height = Math.max(count / row.count * 16, 1);
-          out += rect(l, top, r, top + height, fill) + (hatch ? rect(l, top, r, top + height, `url(#h-${hatch})`) : "");
-          top += height;
-        }
-        const words = word(label);
-        // A short interruption does not need the same label twice.
-        const isWritten = words !== before && textWidth(words, true) + 12 < r - l;
-        if (isWritten) {
-          const only = unserved === row.count;
-          if (isolated || contested || !only && unserved) out += rect(l + 3, y + 1.5, l + 9 + textWidth(words, true), y + 14.5, "var(--paper)");
-          out += `<text x="${(l + 6).toFixed(1)}" y="${y + 12}" font-size="11" class="b${only ? " on-unserved" : ""}">${escape(words)}</text>`;
-        }
-        if (isWritten) before = words;
-        else if (words !== before && r - l > 2) before = "";
-        out += line(l, y, l, y + 16, "var(--paper)");
-        const counts = [[served, "served"], [isolated, "served only by an isolated node"], [contested, "served by two nodes"], [unserved, "not served"]];
-        area(l, y, r, y + 16, `<b>slots ${escape(row.label)}</b><div>${counts.filter(([n]) => n).map(([n, what]) => many(n, "slot") + " " + what).join("<br>")}</div><div>${escape(words)}</div><div class="when">${at(from)} to ${at(to)}, ${duration(to - from)}</div>`);
-      }
-      y += 20;
-    }
-    y += 6;
-
     // Nodes.
     const inView = new Map();
     for (const event of events) {
@@ -381,16 +323,14 @@ export const mountTimeline = (data, hooks) => {
     for (const [px] of rules) under += line(px, 4, px, y, "var(--guide)");
     for (const [l, r, starts, ends] of activeFaults) {
       under += rect(l, 4, r, y, "var(--band)");
-      if (starts) under += line(l, 4, l, y, "var(--fault)", 'stroke-dasharray="4 3"');
-      if (ends) under += line(r, 4, r, y, "var(--fault)", 'stroke-dasharray="4 3" stroke-opacity=".6"');
+      if (starts) under += line(l, 28, l, y, "var(--fault)", 'stroke-dasharray="4 3"');
+      if (ends) under += line(r, 28, r, y, "var(--fault)", 'stroke-dasharray="4 3" stroke-opacity=".6"');
     }
     main.setAttribute("viewBox", `0 0 ${W} ${y}`);
     main.style.height = y + "px";
     by("paint").innerHTML = under + out + cursorRing();
     by("where").textContent = at(view.from) + " to " + at(view.to);
-    drawOverview(W);
     drawPlayhead();
-    hooks.onDraw?.(bars, (view.to - view.from) / (right - left));
     if (inList.checked) list();
   };
 
@@ -561,32 +501,6 @@ export const mountTimeline = (data, hooks) => {
     return [out, y + 6];
   };
 
-  const drawOverview = (W) => {
-    const [from, to] = D.run, rows = Math.min(D.zones.reduce((sum, zone) => sum + zone.nodes.length, 0), 24), high = rows > 12 ? 3 : 5;
-    const px = (us) => left + (us - from) / (to - from) * (right - left);
-    const top = 10, bottom = top + rows * high;
-    let out = text(left - 12, (top + bottom) / 2 + 4, isWide ? "whole run" : "run", "soft", "end"), row = 0;
-    for (const zone of D.zones) for (const number of zone.nodes) {
-      if (row >= rows) break;
-      const y = top + row++ * high, node = D.nodes[number];
-      for (const [role, from, to] of node.roles) out += rect(px(from), y, px(to), y + high - 1, ROLE[role], 'opacity=".75"');
-      let drawn = [-1, 0];
-      for (const [kind, from, to] of node.problems) {
-        if (kind === drawn[0] && px(to) < drawn[1] + 0.5) continue;
-        drawn = [kind, Math.max(px(to), px(from) + 0.5)];
-        out += rect(px(from), y, px(to), y + high - 1, "var(--paper)") + rect(px(from), y, px(to), y + high - 1, `url(#h-${PROBLEM[kind]})`);
-      }
-    }
-    for (const [from] of D.faults.flatMap(({ spans }) => spans)) out += line(px(from), top - 3, px(from), bottom + 2, "var(--fault)", 'stroke-width="1.5"');
-    for (const [px, words] of ticks(from, to, left, right)) out += text(px, bottom + 17, words, "soft", px > right - 20 ? "end" : px < left + 12 ? "start" : "middle", 10);
-    const l = px(view.from), r = Math.max(px(view.to), l + 4);
-    out += rect(left, top - 4, l, bottom + 3, "var(--paper)", 'opacity=".6"') + rect(r, top - 4, right, bottom + 3, "var(--paper)", 'opacity=".6"');
-    out += rect(l, top - 5, r, bottom + 4, "none", 'stroke="var(--ink)" stroke-width="1.6" rx="2"');
-    overview.setAttribute("viewBox", `0 0 ${W} ${bottom + 24}`);
-    overview.style.height = bottom + 24 + "px";
-    overview.innerHTML = out;
-  };
-
   // -- the present time ---------------------------------------------------------------------
   let now = null;
   const isAtPlayhead = (px) => now !== null && Math.abs(px - x(now)) < 7;
@@ -678,27 +592,6 @@ export const mountTimeline = (data, hooks) => {
       pan((event.deltaX || event.deltaY) / (right - left));
     }
   }, { passive: false });
-
-  let brush = null;
-  const runTime = (event) => D.run[0] + (event.clientX - overview.getBoundingClientRect().left - left) / (right - left) * (D.run[1] - D.run[0]);
-  overview.addEventListener("pointerdown", (event) => {
-    const us = runTime(event);
-    brush = us > view.from && us < view.to ? { grip: us - view.from } : { from: us };
-    overview.setPointerCapture(event.pointerId);
-  });
-  overview.addEventListener("pointermove", (event) => {
-    if (!brush) return;
-    const us = runTime(event);
-    if (brush.grip !== undefined) show(us - brush.grip, us - brush.grip + view.to - view.from);
-    else if (Math.abs(us - brush.from) > (D.run[1] - D.run[0]) / 200) { brush.drawn = true; show(Math.min(us, brush.from), Math.max(us, brush.from)); }
-  });
-  overview.addEventListener("pointerup", () => {
-    if (brush && brush.grip === undefined && !brush.drawn) {
-      const half = (view.to - view.from) / 2;
-      show(brush.from - half, brush.from + half);
-    }
-    brush = null;
-  });
 
   // Keyboard: arrows select the next event, plus and minus zoom.
   const selectNext = (step, sameNode) => {
@@ -805,13 +698,13 @@ export const mountTimeline = (data, hooks) => {
       if (hasMoved && (us < view.from || us > view.to)) show(us - (view.to - view.from) / 4, us + (view.to - view.from) * 3 / 4);
       drawPlayhead();
     },
-    // A view that the user has chosen stays. So does any view while a fault is dragged, or the fault would slip.
+    // A view that the user has chosen stays.
     load(data) {
       const isDefault = view.from === D.window[0] && view.to === D.window[1];
       D = data;
       events = readEvents();
       cursor = null;
-      if (isDefault && !chart.classList.contains("held") || view.from >= D.run[1]) [view.from, view.to] = D.window;
+      if (isDefault || view.from >= D.run[1]) [view.from, view.to] = D.window;
       showAll();
     },
   };

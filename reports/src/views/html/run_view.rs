@@ -18,21 +18,29 @@ const PATTERNS: &str = r#"
 <pattern id="h-partly" width="18" height="18" patternUnits="userSpaceOnUse"><path d="M0 18 18 0" stroke="var(--hatch)" stroke-width="1.2"/></pattern>
 "#;
 
-/// The heads of the lines between nodes. `picture.css` gives them their colours.
-const ARROWS: &str = r#"<marker id="arrow-replicates" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>
-<marker id="arrow-vote" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="10" markerHeight="10" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>
-<marker id="arrow-cut" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>"#;
+/// The head of a line of replication.
+const ARROW: &str = r#"<marker id="arrow" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>"#;
+
+/// The legend of the strip.
+const KEYS: [(&str, &str); 6] = [
+    ("served", "takes writes"),
+    ("losing", "will lose them"),
+    ("down", "down"),
+    ("stopped", "stopped by another shard"),
+    ("loss", "writes are lost"),
+    ("after", "all faults are undone"),
+];
 
 /// What a page needs to show another run. The texts are HTML.
 #[derive(Clone, Debug)]
 pub struct LiveRun {
-    /// The verdict and the three answers.
+    pub headline: String,
     pub answers: String,
     pub explanations: String,
     /// `None` if the cluster needs none.
     pub repair: Option<String>,
     pub legend: String,
-    /// JSON for the script. Its times count from the start of the drill.
+    /// JSON for the script.
     pub data: String,
 }
 
@@ -45,10 +53,6 @@ impl LiveRun {
         let assessment = Assessment::new([summary], &limits);
         let basis =
             html! { "Seed " (model.header.seed) " on " (model.header.nodes_in_words()) "." };
-        let answers = html! {
-            (lead::headline_of_runs(&assessment, &basis))
-            (lead::answers(&assessment))
-        };
         let repair = run
             .measures
             .aftermath
@@ -58,15 +62,16 @@ impl LiveRun {
             |left| html! { p { (assessment.to_do()) } (advice::repair(left.repair.as_ref())) },
         );
         Self {
-            answers: answers.into_string(),
-            explanations: super::stories::account(&assessment, run.explanations).into_string(),
+            headline: lead::headline_of_runs(&assessment, &basis).into_string(),
+            answers: lead::answers(&assessment).into_string(),
+            explanations: super::stories::of_run(&assessment, run).into_string(),
             repair: repair.map(Markup::into_string),
             legend: sections::legend(&model).into_string(),
-            data: Data::of(&model, run.trace).for_lab(run.trace, hosts).json(),
+            data: Data::of(&model, run, Some(hosts)).json(),
         }
     }
 
-    /// Replaces the headline in `answers` when further seeds have run. `shown` is the seed of the picture.
+    /// Replaces the headline when further seeds have run. `shown` is the seed of the picture.
     #[doc(hidden)]
     #[must_use]
     pub fn headline_of_seeds(summary: &Summary, shown: u64) -> String {
@@ -77,7 +82,7 @@ impl LiveRun {
         let worst = failed.first().copied().or(most_lost);
         let basis = html! {
             "Of " (summary.runs.len()) " seeds, " (failed.len()) " failed"
-            @if let count @ 1.. = losing.count() { " and " (count) " lost writes" }
+            @if let count @ 1.. = losing.count() { ", and writes were lost in " (count) }
             ". Below is seed " (shown) " on " (summary.engine) ". "
             @if let Some(seed) = worst.filter(|seed| *seed != shown) {
                 button type="button" data-seed=(seed) { "Open the worst" }
@@ -86,42 +91,53 @@ impl LiveRun {
         lead::headline_of_runs(&summary.assessment(), &basis).into_string()
     }
 
-    /// The empty frames of the picture, and those of the timeline and the events.
+    /// The header with some controls, and the empty frames of the picture, the timeline and the events.
     #[must_use]
-    pub fn frames() -> [String; 2] {
-        let (legend, nothing) = (html! { div #legend {} }, html! {});
-        let rest = html! { (timeline("the drill", &legend)) (events("Time", &nothing)) };
-        [picture().into_string(), rest.into_string()]
+    pub fn frames(controls: &str) -> [String; 4] {
+        let header = super::header::with_controls("lab", None, &PreEscaped(controls.to_owned()));
+        [
+            header,
+            picture(),
+            timeline("the drill", &html! { div #legend {} }),
+            events(&html! {}),
+        ]
+        .map(Markup::into_string)
     }
 }
 
 pub(super) fn picture() -> Markup {
     html! {
+        div.stage {
+            div.picture #picture role="group" aria-label="The cluster at the present time" aria-describedby="caption" {
+                div.grid #grid {}
+                svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROW)) } g.lines {} }
+                div #walls {}
+            }
+        }
+        p #caption {}
         div.player {
             button #play type="button" { "Play" }
-            button #previous type="button" { "Previous event" }
-            button #next type="button" { "Next event" }
-            input #time type="range" min="0" max="0" step="1" value="0" aria-label="The present time";
-            output #now for="time" aria-live="off" {}
+            button #previous type="button" { "Back" }
+            button #next type="button" { "Next" }
             select #speed aria-label="Speed" {
                 option value="0.1" { "0.1×" }
                 option value="1" { "1×" }
                 option value="3" selected { "3×" }
                 option value="10" { "10×" }
             }
+            output #now for="time" aria-live="off" {}
+            p #last-line {}
         }
-        div.picture #picture role="group" aria-label="The cluster at the present time" aria-describedby="caption" {
-            div.zones #zones {}
-            svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROWS)) } g.lines {} }
+        div #strip role="group" aria-label="Faults and outages" {
+            div.lane { span {} div.track.ruler {
+                div #ticks aria-hidden="true" {}
+                input #time type="range" min="0" max="0" step="1" value="0" aria-label="The present time";
+            } }
+            div.lane { span { "faults" } div.track #faults { div #bars {} } }
+            div #lanes {}
+            div.over { div #after {} div #needle {} }
         }
-        div.below {
-            p #caption {}
-            p.keys aria-hidden="true" {
-                span.replicates { "replication" } span.lags { "link down" } span.cut { "cut" } span.vote { "vote" }
-                span.pfail { "PFAIL" } span.fail { "FAIL" }
-            }
-        }
-        ol.last-lines #lines aria-label="The last lines of the log" {}
+        p.keys { @for (class, words) in KEYS { span { i class=(class) {} (words) } } }
     }
 }
 
@@ -129,7 +145,7 @@ pub(super) fn picture() -> Markup {
 pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
     html! {
         section aria-labelledby="timeline" {
-            h2.unseen #timeline { "Timeline" }
+            h2 #timeline { "Nodes and clients" }
             div.tools {
                 button #in type="button" { "Zoom in" }
                 button #out type="button" { "Zoom out" }
@@ -141,7 +157,6 @@ pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
                 span.where #where aria-live="off" {}
             }
             div.chart #chart {
-                svg.overview #overview role="img" aria-label="The whole run; drag to select a part" {}
                 svg.main #main tabindex="0" role="application"
                     aria-label=(format!("Timeline of {drill}"))
                     aria-describedby="how" {
@@ -163,8 +178,7 @@ pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
     }
 }
 
-/// `time` is the title of the first column.
-pub(super) fn events(time: &str, below: &Markup) -> Markup {
+pub(super) fn events(below: &Markup) -> Markup {
     html! {
         section aria-labelledby="events" {
             h2 #events { "Events" }
@@ -175,9 +189,9 @@ pub(super) fn events(time: &str, below: &Markup) -> Markup {
                 label.check { input #in-view type="checkbox"; "Only events in the visible timeline" }
                 span.where #count role="status" {}
             }
-            div.events tabindex="0" role="region" aria-labelledby="events" {
+            div.events tabindex="0" role="region" aria-label="The lines of the log" {
                 table {
-                    (sections::table_head(&[time, "Node", "Event (in Redis's words)"].map(sections::Column::Words)))
+                    (sections::table_head(&["Time", "Node", "Event (in Redis's words)"].map(sections::Column::Words)))
                     tbody #rows {}
                 }
                 button #more type="button" hidden { "Show more" }

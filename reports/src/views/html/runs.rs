@@ -9,9 +9,9 @@ use redrill_sim::scenario::{AnyMeasure, Unit};
 use super::data::Data;
 use super::histogram::histogram;
 use super::sections::{Column, card, table};
-use super::{RUN_STYLES, RunReport, events_section, opening, outcome_words, page};
+use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_words, page};
 use crate::drawing::model::Model;
-use crate::results::summary::{DrillOutcome, Failure, Summary, by_result, measure_key};
+use crate::results::summary::{Assessment, DrillOutcome, Failure, Summary, by_result, measure_key};
 use crate::text::{counted, grouped};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
@@ -45,24 +45,24 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     let summary = report.summary;
     let worst = report.worst.map(|run| {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let data = Data::of(&model, run.trace);
+        let data = Data::of(&model, run, None);
         (model, data)
     });
     let title = format!("{} ({} seeds)", summary.drill, summary.seeds.len());
     let assessment = summary.assessment();
     let body = html! {
         a.skip href="#distributions" { "To the distributions" }
-        (super::sections::head(&summary.drill, summary.question.as_deref()))
+        (super::header::of_run(&summary.drill, summary.question.as_deref()))
         main {
             (super::lead::headline_of_runs(&assessment, &basis(report)))
-            @if let Some((model, _)) = &worst { (opening(model)) }
+            @if let Some(run) = report.worst { (opening(&why(summary, run), &summary.runs)) }
             (super::lead::of_runs(&assessment, &facts(summary)))
             (super::sections::command(report.command))
             (verdicts(summary))
             (super::advice::repair(summary.repair()))
             (failed_seeds(summary))
             (distributions(summary))
-            @if let Some((_, data)) = &worst { (events_section(data.left_out)) }
+            @if let Some((model, data)) = &worst { (details(model)) (events_section(data.left_out)) }
             (all_measures(summary))
         }
         footer {
@@ -71,7 +71,16 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         }
         @if let Some((_, data)) = &worst { (data.scripts()) }
     };
-    page(&title, RUN_STYLES[1], &body)
+    page(&title, &RUN_STYLES[1..].concat(), &body)
+}
+
+/// Of the seed in the picture.
+fn why(summary: &Summary, run: &RunReport<'_>) -> Markup {
+    let own = summary
+        .runs
+        .iter()
+        .filter(|own| own.seed == run.trace.header.seed);
+    super::stories::of_run(&Assessment::new(own, &[]), run)
 }
 
 fn facts(summary: &Summary) -> String {
@@ -101,7 +110,7 @@ fn verdicts(summary: &Summary) -> Markup {
     let measures = || summary.measures().into_iter();
     let unresolved = measures().filter(|run| run.unresolved_outages().next().is_some());
     html! {
-        (super::stories::account(&summary.assessment(), &[]))
+        (super::stories::of_seeds(&summary.assessment()))
         section.strip aria-label="Verdict" {
             div class=(format!("card verdict {class}")) {
                 div.name { "verdict" }
@@ -222,7 +231,7 @@ fn basis(report: &RunsReport<'_>) -> Markup {
     html! {
         "This is a simulation of " (summary.engine) " with " (counted(summary.runs.len() as u64, "seed")) "."
         @if let Some(seed) = report.worst.map(|run| run.trace.header.seed) {
-            " The timeline and the events are those of the worst one, "
+            " The picture, the timeline and the events are those of the worst one, "
             a href=(format!("{}/report.html", seed_folder(seed))) { "seed " (seed) } "."
         }
     }

@@ -5,13 +5,17 @@
 //! share one scope, and a module must follow those whose classes and constants it needs while it starts.
 
 /// What shows a run.
-const RUN: [&str; 9] = [
+const RUN: [&str; 13] = [
     include_str!("report.js"),
     include_str!("script/dom.js"),
     include_str!("script/moment.js"),
     include_str!("script/card.js"),
     include_str!("script/links.js"),
     include_str!("script/layout.js"),
+    include_str!("script/walls.js"),
+    include_str!("script/strip.js"),
+    include_str!("script/story.js"),
+    include_str!("script/theme.js"),
     include_str!("script/picture.js"),
     include_str!("script/player.js"),
     include_str!("script/run.js"),

@@ -10,6 +10,7 @@ use redrill_sim::weather::WeatherKind;
 use super::RunReport;
 use crate::drawing::model::{EventKind, Failover, Model, Problem, WeatherGroup};
 use crate::drawing::theme::{INK, Shape, mark};
+use crate::history::since_ms;
 use crate::results::expectations::ExpectationOutcome;
 use crate::results::measures::{FailoverHow, Value};
 use crate::results::summary::{Assessment, Issue, measured};
@@ -21,25 +22,6 @@ const MAX_CARDS: usize = 8;
 
 /// If there are more lost writes, the others are only counted.
 const MAX_LOST: usize = 200;
-
-/// One line, so that the picture is on the first screen.
-pub(super) fn head(drill: &str, question: Option<&str>) -> Markup {
-    html! {
-        header.page.brief {
-            (drill_name(drill, question))
-            div.theme { button #theme type="button" { "Theme" } }
-        }
-    }
-}
-
-pub(super) fn drill_name(drill: &str, question: Option<&str>) -> Markup {
-    html! {
-        div {
-            h1 { (drill) }
-            @if let Some(question) = question { " " p.question { (question) } }
-        }
-    }
-}
 
 /// The command that reproduces the runs.
 pub(super) fn command(command: &str) -> Markup {
@@ -56,7 +38,6 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessme
     let (class, sign, words) = super::outcome_words(assessment.outcome());
     let ledger = &run.findings.ledger;
     html! {
-        (super::stories::account(assessment, run.explanations))
         section.strip aria-label="Verdict" {
             div class=(format!("card verdict {class}")) {
                 div.name { "verdict" }
@@ -528,10 +509,6 @@ pub(super) fn legend(model: &Model) -> Markup {
                 (bar("var(--pale)", Some("partly"), 16, "isolated from some hosts"))
             }
             (bar("var(--bad)", None, 4, "cluster state fail"))
-            (bar("var(--served)", None, 16, "slots served"))
-            (bar("var(--isolated)", Some("isolated"), 16, "served only by an isolated node"))
-            (bar("var(--contested)", Some("stalled"), 16, "served by two nodes"))
-            (bar("var(--unserved)", None, 16, "not served"))
             @if !model.programs.is_empty() {
                 (bar("var(--ok)", None, 8, "commands succeed"))
                 (bar("var(--detection)", None, 8, "waits for a reply"))
@@ -616,7 +593,7 @@ fn path(data: &str, fill: &str, edge: &str) -> String {
     format!("<path d=\"{data}\" fill=\"{fill}\" fill-rule=\"evenodd\" {edge}/>")
 }
 
-/// Formats an instant as seconds since the first fault: `+2.108 s`.
+/// Formats an instant as seconds of the drill: `2.108 s`.
 pub(super) fn seconds_since(model: &Model, at_us: u64) -> String {
-    format!("{} s", model.relative_seconds(at_us, "−"))
+    format!("{:.3} s", since_ms(at_us, model.began_us()) / 1000.0)
 }

@@ -3,7 +3,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::sections::{Column, drill_name, table};
+use super::sections::{Column, table};
 use crate::drawing::font_faces;
 use crate::drawing::theme::Theme;
 use crate::experiments::sweep::Sweep;
@@ -38,7 +38,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
             (super::head(&title, POLICY, &styles))
             body {
                 a.skip href="#charts" { "To the charts" }
-                header.page.brief { (drill_name(&data.drill, data.question.as_deref())) }
+                (super::header::plain(&data.drill, data.question.as_deref()))
                 main {
                     (headline(sweep, lead.is_alarm))
                     @if !variants[0].1.is_empty() { (figure(&variants, 0)) }

@@ -138,14 +138,14 @@ fn the_script_gets_all_the_data_it_needs() {
         "nodes",
         "faults",
         "failovers",
-        "slots",
+        "lanes",
     ] {
         assert!(!data[part].is_null(), "{part}");
     }
     let ids = [
         "chart",
         "main",
-        "overview",
+        "strip",
         "tip",
         "announcer",
         "paint",
@@ -260,7 +260,7 @@ fn a_report_on_many_seeds_shows_the_distribution_of_each_expected_measure() {
 }
 
 #[test]
-fn a_page_begins_with_one_line_and_the_timeline() {
+fn a_page_begins_with_one_line_and_the_picture() {
     for page in [made(&kill_master()), made_of_runs(&[3, 4])] {
         let document = Html::parse_document(&page);
         let headline = &texts(&document, "main > .answer:first-child .headline")[0];

@@ -15,7 +15,7 @@ use crate::drawing::sheet::Sheet;
 use crate::drawing::theme::PAPER;
 use crate::drawing::{sheet_png, sheet_svg};
 use axis::Axis;
-pub(crate) use slots_and_clients::{client_zone_words, range_words, slot_span_words};
+pub(crate) use slots_and_clients::client_zone_words;
 pub(crate) use top::facts;
 
 /// What to draw, and how large.

@@ -32,7 +32,7 @@ pub(super) struct Question {
 pub(super) struct Exchange {
     node: String,
     command: String,
-    at_ms: u32,
+    pub(super) at_ms: u32,
     reply: String,
     is_error: bool,
     is_step: bool,
@@ -50,7 +50,7 @@ impl Question {
     }
 }
 
-pub(super) fn ask(lab: &Lab, question: &Question) -> Result<(), String> {
+pub(super) fn ask(lab: &Lab, mut question: Question) -> Result<(), String> {
     if needs_other_commands(&question.command) {
         return Err(
             "each command gets a new connection, so this one would have no effect".to_owned(),
@@ -58,6 +58,9 @@ pub(super) fn ask(lab: &Lab, question: &Question) -> Result<(), String> {
     }
     let (copy, asked) = {
         let state = lab.state();
+        if let Some(game) = state.secret_game() {
+            question.at_ms = game.time_for_action()?;
+        }
         let scenario = state.current.drill.scenario();
         if !scenario
             .cluster
@@ -72,7 +75,7 @@ pub(super) fn ask(lab: &Lab, question: &Question) -> Result<(), String> {
         }
         (question.as_step(&state, true)?, state.wanted())
     };
-    let answer = answer_to_last_step(&copy, asked.seed)?;
+    let (answer, took_ms) = answer_to_last_step(&copy, asked.seed)?;
     let is_step = !only_asks(&question.command) && may_have_worked(answer.failed, &answer.text);
     lab.change(|state| {
         if state.wanted() != asked {
@@ -84,6 +87,11 @@ pub(super) fn ask(lab: &Lab, question: &Question) -> Result<(), String> {
             state.history.change(drill.text().to_owned(), None);
             state.take(drill);
         }
+        state.note_action(
+            question.at_ms,
+            is_step.then(|| format!("{}> {}", question.node, shown_command(&question.command))),
+            took_ms,
+        );
         if state.console.len() >= MOST_EXCHANGES {
             state.console.pop_front();
         }
@@ -105,7 +113,8 @@ fn over() -> String {
 }
 
 /// Runs a drill without its last step until it is time for that, and then adds it, because only a step that is added keeps its answer.
-fn answer_to_last_step(drill: &Drill, seed: u64) -> Result<Answer, String> {
+/// With the answer come the milliseconds that it took.
+fn answer_to_last_step(drill: &Drill, seed: u64) -> Result<(Answer, u32), String> {
     let mut scenario = drill.scenario().clone();
     // Steps for the states of nodes follow the written ones.
     let last = scenario
@@ -125,11 +134,14 @@ fn answer_to_last_step(drill: &Drill, seed: u64) -> Result<Answer, String> {
                 && controls.form()
             {
                 controls.advance_to(controls.now_us() + at_us);
+                let sent_us = controls.now_us();
                 let number = controls.add_step(step.clone());
                 while controls.is_in_drill() && controls.progress(number) != Progress::Over {
                     controls.tick();
                 }
-                answer = controls.take_answer(number);
+                answer = controls
+                    .take_answer(number)
+                    .zip(Some(((controls.now_us() - sent_us) / 1000) as u32));
             }
             controls.abort()
         },

@@ -37,20 +37,22 @@ impl Document {
     pub(super) fn open(
         drill: Option<&Path>,
         cluster: Option<&Path>,
+        set: &[String],
         servers: RealServers,
     ) -> Result<(Self, Drill), Exit> {
         let changes = crate::changes(cluster, None, &[]);
+        let all = [&changes, set].concat();
         let read = match drill {
-            Some(path) => Drill::from_file_on(path, &changes, servers.clone()),
+            Some(path) => Drill::from_file_on(path, &all, servers.clone()),
             None if cluster.is_some() => {
-                Drill::from_text(Path::new("lab.toml"), "", &changes, servers.clone())
+                Drill::from_text(Path::new("lab.toml"), "", &all, servers.clone())
             }
-            None => Drill::from_text(Path::new("lab.toml"), STARTER, &[], servers.clone()),
+            None => Drill::from_text(Path::new("lab.toml"), STARTER, set, servers.clone()),
         };
         let read = files::checked(read)?;
         let file = drill.filter(|path| path.is_file());
         // Another file would decide the settings and scale the times, so no edit would do what it says.
-        let (text, file) = match read.merged_with_its_cluster() {
+        let (text, file) = match read.merged() {
             Some(merged) => (merged, None),
             None => (read.text().replace("\r\n", "\n"), file),
         };
@@ -92,9 +94,7 @@ impl Document {
             self.servers.clone(),
         )
         .map_err(Rejection::Invalid)?;
-        Ok(read
-            .merged_with_its_cluster()
-            .unwrap_or_else(|| drill.text.to_owned()))
+        Ok(read.merged().unwrap_or_else(|| drill.text.to_owned()))
     }
 
     pub(super) const fn has_file(&self) -> bool {

@@ -2,12 +2,19 @@
 
 use redrill::sim::fault::FAULTS;
 use redrill::sim::fault::syntax::Lasts;
+use redrill::sim::scenario::Cluster;
 use redrill_node::{AppendFsync, Config};
 use serde::{Deserialize, Serialize};
-use toml_edit::{Array, ArrayOfTables, DocumentMut, Item, Table, TableLike, Value};
+use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, Value};
 
 /// If a step would not fit into the `duration`, the drill lasts this much longer than the step.
 const AFTER_STEP_MS: u64 = 15_000;
+
+/// A step that begins so shortly before the end does not fit, because its effect would not show.
+pub(super) const EFFECT_MS: u32 = 2000;
+
+/// A new node needs this time to learn the id of its master.
+const MEETS_WITHIN_MS: u32 = 1000;
 
 /// The default of `redis-server`.
 const SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -34,6 +41,16 @@ pub(super) enum Edit {
         command: String,
         at_ms: u32,
         is_optional: bool,
+    },
+    AddReplica {
+        master: String,
+        at_ms: u32,
+    },
+    MoveSlots {
+        slots: String,
+        from: String,
+        to: String,
+        at_ms: u32,
     },
     Move {
         step: usize,
@@ -65,6 +82,8 @@ pub(super) enum Fault {
     Cut,
     Partition,
     Start,
+    /// As by SIGTERM, until it is started.
+    Stop,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -98,8 +117,8 @@ impl Persistence {
 }
 
 impl Edit {
-    /// `text` must be a valid drill. The result need not be one.
-    pub(super) fn apply(&self, text: &str) -> Result<String, String> {
+    /// `text` must be a valid drill with this cluster. The result need not be one.
+    pub(super) fn apply(&self, text: &str, cluster: &Cluster) -> Result<String, String> {
         let mut drill: DocumentMut = text.parse().map_err(|_| "the text is not valid TOML")?;
         match self {
             Self::Fault {
@@ -120,6 +139,20 @@ impl Edit {
                 keys.extend(is_optional.then(|| ("optional", true.into())));
                 add_step(&mut drill, *at_ms, keys);
             }
+            Self::AddReplica { master, at_ms } => add_replica(&mut drill, cluster, master, *at_ms)?,
+            Self::MoveSlots {
+                slots,
+                from,
+                to,
+                at_ms,
+            } => {
+                let keys = InlineTable::from_iter([("slots", slots), ("from", from), ("to", to)]);
+                add_step(
+                    &mut drill,
+                    *at_ms,
+                    vec![("move-slots", keys.into()), ("optional", true.into())],
+                );
+            }
             Self::Move { step, by_ms } => {
                 change_step(&mut drill, *step, |keys| move_step(keys, *by_ms))?
             }
@@ -128,11 +161,13 @@ impl Edit {
             }
             Self::Remove { step } => remove_step(&mut drill, *step)?,
             Self::NodeTimeout { ms } => set(
-                config(&mut drill)?,
+                section(&mut drill, "config")?,
                 "cluster-node-timeout",
                 i64::from(*ms).into(),
             ),
-            Self::Persistence { persistence } => set_persistence(config(&mut drill)?, *persistence),
+            Self::Persistence { persistence } => {
+                set_persistence(section(&mut drill, "config")?, *persistence)
+            }
             Self::Engine { engine } => set(drill.as_table_mut(), "engine", engine.into()),
         }
         Ok(drill.to_string())
@@ -150,7 +185,7 @@ impl Fault {
             several => Array::from_iter(several).into(),
         };
         let mut keys = vec![match self {
-            Self::Kill => ("crash", target),
+            Self::Kill | Self::Stop => ("crash", target),
             Self::Stall => ("stall", target),
             Self::Cut => ("cut", target),
             Self::Partition => (
@@ -162,6 +197,7 @@ impl Fault {
         match (self, lasts_ms) {
             (Self::Kill, Some(ms)) => keys.push(("restart-after", time(ms.into()))),
             (Self::Kill, None) => keys.push(("returns", "never".into())),
+            (Self::Stop, _) => keys.extend([("how", "shutdown".into()), ("optional", true.into())]),
             (Self::Stall, None) => return Err("a stall needs a length".to_owned()),
             (Self::Stall | Self::Cut | Self::Partition, Some(ms)) => {
                 keys.push(("for", time(ms.into())))
@@ -209,15 +245,46 @@ fn steps(drill: &mut DocumentMut) -> Vec<&mut dyn TableLike> {
 fn add_step(drill: &mut DocumentMut, at_ms: u32, action: Vec<(&'static str, Value)>) {
     let mut step = Table::from_iter([("at", time(at_ms.into()))]);
     step.extend(action);
-    make_room(drill, end_ms(&step));
+    make_room(
+        drill,
+        end_ms(&step).max(u64::from(at_ms) + u64::from(EFFECT_MS)),
+    );
     let steps = drill
         .entry("step")
         .or_insert_with(|| ArrayOfTables::new().into());
-    if let Some(tables) = steps.as_array_of_tables_mut() {
-        tables.push(step);
-    } else if let Some(list) = steps.as_array_mut() {
-        list.push(step.into_inline_table());
+    push(steps, step);
+}
+
+/// A drill can write a list as tables, or in one line.
+pub(super) fn push(list: &mut Item, table: Table) {
+    if let Some(tables) = list.as_array_of_tables_mut() {
+        tables.push(table);
+    } else if let Some(list) = list.as_array_mut() {
+        list.push(table.into_inline_table());
     }
+}
+
+fn add_replica(
+    drill: &mut DocumentMut,
+    cluster: &Cluster,
+    master: &str,
+    at_ms: u32,
+) -> Result<(), String> {
+    let spare = super::spare::add(drill, cluster, master)?;
+    for (at_ms, command) in [
+        (at_ms, format!("CLUSTER MEET {{address:{master}}}")),
+        (
+            at_ms.saturating_add(MEETS_WITHIN_MS),
+            format!("CLUSTER REPLICATE {{id:{master}}}"),
+        ),
+    ] {
+        add_step(
+            drill,
+            at_ms,
+            vec![("run", command.into()), ("on", spare.as_str().into())],
+        );
+    }
+    Ok(())
 }
 
 fn change_step(
@@ -314,11 +381,14 @@ fn make_room(drill: &mut DocumentMut, end_ms: u64) {
     }
 }
 
-fn config(drill: &mut DocumentMut) -> Result<&mut dyn TableLike, String> {
-    let config = drill.entry("config").or_insert_with(toml_edit::table);
-    config
+pub(super) fn section<'d>(
+    drill: &'d mut DocumentMut,
+    name: &str,
+) -> Result<&'d mut dyn TableLike, String> {
+    let table = drill.entry(name).or_insert_with(toml_edit::table);
+    table
         .as_table_like_mut()
-        .ok_or_else(|| "`config` is not a table".to_owned())
+        .ok_or_else(|| format!("`{name}` is not a table"))
 }
 
 fn set_persistence(config: &mut dyn TableLike, persistence: Persistence) {
@@ -347,7 +417,7 @@ fn set_persistence(config: &mut dyn TableLike, persistence: Persistence) {
 }
 
 /// An old value leaves its comment to the new one.
-fn set(keys: &mut dyn TableLike, key: &str, mut value: Value) {
+pub(super) fn set(keys: &mut dyn TableLike, key: &str, mut value: Value) {
     if let Some(old) = keys.get_mut(key).and_then(Item::as_value_mut) {
         *value.decor_mut() = old.decor().clone();
         *old = value;

@@ -4,7 +4,7 @@
 //! kept out by `Host` and `Origin` as well, in case the token has leaked.
 
 use std::convert::Infallible;
-use std::sync::Arc;
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,8 +19,8 @@ use redrill::sim::limits::TEXT_MB;
 use tokio::net::TcpListener;
 
 use super::requests::Request;
-use super::state::Lab;
-use super::{page, view};
+use super::state::{Lab, State};
+use super::{page, runs, view};
 use crate::serve::browsers;
 
 /// A page that waits for a change gets the old state after this time, and asks again.
@@ -29,7 +29,15 @@ const WAITS_AT_MOST: Duration = Duration::from_secs(25);
 /// JSON can double the size of a text.
 const MOST_BODY_BYTES: usize = 2 * TEXT_MB.most as usize * 1_000_000;
 
+const HTML: &str = "text/html; charset=utf-8";
 const JSON: &str = "application/json";
+
+#[derive(Clone)]
+pub(super) enum Site {
+    Lab(Arc<Lab>),
+    /// The page of a run that we cannot repeat.
+    Report(Bytes),
+}
 
 struct Content {
     kind: &'static str,
@@ -55,7 +63,7 @@ fn refusal(status: StatusCode, why: impl ToString) -> Refusal {
     }
 }
 
-pub(super) async fn serve(listener: TcpListener, lab: Arc<Lab>, token: String) {
+pub(super) async fn serve(listener: TcpListener, site: Site, token: String) {
     let prefix: Arc<str> = format!("/{token}/").into();
     loop {
         let stream = match listener.accept().await {
@@ -67,10 +75,10 @@ pub(super) async fn serve(listener: TcpListener, lab: Arc<Lab>, token: String) {
         };
         // Without it, a small reply after a large one waits for an acknowledgement.
         let _ = stream.set_nodelay(true);
-        let (lab, prefix) = (Arc::clone(&lab), Arc::clone(&prefix));
+        let (site, prefix) = (site.clone(), Arc::clone(&prefix));
         tokio::spawn(async move {
             let service = service_fn(|request| async {
-                Ok::<_, Infallible>(response(answer(request, &lab, &prefix).await))
+                Ok::<_, Infallible>(response(&site, answer(request, &site, &prefix).await))
             });
             let connection = hyper::server::conn::http1::Builder::new()
                 .serve_connection(TokioIo::new(stream), service);
@@ -82,7 +90,7 @@ pub(super) async fn serve(listener: TcpListener, lab: Arc<Lab>, token: String) {
 
 async fn answer(
     request: hyper::Request<Incoming>,
-    lab: &Arc<Lab>,
+    site: &Site,
     prefix: &str,
 ) -> Result<Content, Refusal> {
     let (head, body) = request.into_parts();
@@ -94,8 +102,12 @@ async fn answer(
             "use the whole address that `redrill lab` has printed",
         )
     })?;
+    let lab = match site {
+        Site::Lab(lab) => lab,
+        Site::Report(page) => return Ok(content(HTML, page.clone())),
+    };
     match (&head.method, path) {
-        (&Method::GET, "") => Ok(content("text/html; charset=utf-8", page::html())),
+        (&Method::GET, "") => Ok(content(HTML, page::html())),
         (&Method::GET, "lab.css") => Ok(content("text/css; charset=utf-8", page::styles())),
         (&Method::GET, "lab.js") => Ok(content("text/javascript; charset=utf-8", page::script())),
         (&Method::GET, "setup") => {
@@ -105,6 +117,13 @@ async fn answer(
             .await
         }
         (&Method::GET, "picture") => beside(lab, picture).await,
+        (&Method::GET, "share") => {
+            let at_ms = head
+                .uri
+                .query()
+                .and_then(|query| query.strip_prefix("at=")?.parse().ok());
+            beside(lab, move |lab| share(lab, at_ms)).await
+        }
         (&Method::GET, "state") => {
             let known = head
                 .uri
@@ -156,8 +175,25 @@ fn state(lab: &Lab) -> Content {
     content(JSON, view::of(&state, version).to_string())
 }
 
+fn unless_secret(lab: &Lab) -> Result<MutexGuard<'_, State>, Refusal> {
+    Some(lab.state())
+        .filter(|state| state.secret_game().is_none())
+        .ok_or_else(|| refusal(StatusCode::CONFLICT, "finish or leave the game first"))
+}
+
+fn share(lab: &Lab, at_ms: Option<u32>) -> Result<Content, Refusal> {
+    let (drill, seed) =
+        unless_secret(lab).map(|state| (Arc::clone(&state.current.drill), state.seed))?;
+    let report =
+        runs::report(&drill, seed, at_ms).map_err(|why| refusal(StatusCode::CONFLICT, why))?;
+    Ok(content(HTML, report))
+}
+
 fn picture(lab: &Lab) -> Result<Content, Refusal> {
-    let json = lab.state().shown.as_ref().map(|shown| shown.json.clone());
+    let json = unless_secret(lab)?
+        .shown
+        .as_ref()
+        .map(|shown| shown.json.clone());
     Ok(content(
         JSON,
         json.ok_or_else(|| refusal(StatusCode::NOT_FOUND, "no run has ended yet"))?,
@@ -170,10 +206,11 @@ fn carry_out(lab: &Lab, body: &[u8]) -> Result<Content, Refusal> {
     request
         .carry_out(lab)
         .map_err(|why| refusal(StatusCode::CONFLICT, why))?;
+    lab.change(State::back_up);
     Ok(state(lab))
 }
 
-fn response(answer: Result<Content, Refusal>) -> Response<Full<Bytes>> {
+fn response(site: &Site, answer: Result<Content, Refusal>) -> Response<Full<Bytes>> {
     let (status, Content { kind, body }) = match answer {
         Ok(content) => (StatusCode::OK, content),
         Err(refusal) => (
@@ -181,11 +218,15 @@ fn response(answer: Result<Content, Refusal>) -> Response<Full<Bytes>> {
             content("text/plain; charset=utf-8", refusal.why),
         ),
     };
+    let policy = match site {
+        Site::Lab(_) => page::POLICY,
+        Site::Report(_) => page::POLICY_OF_REPORT,
+    };
     let mut response = Response::new(Full::new(body));
     *response.status_mut() = status;
     for (name, value) in [
         (header::CONTENT_TYPE, kind),
-        (header::CONTENT_SECURITY_POLICY, page::POLICY),
+        (header::CONTENT_SECURITY_POLICY, policy),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::REFERRER_POLICY, "no-referrer"),
         (header::CACHE_CONTROL, "no-store"),

@@ -4,14 +4,19 @@
 //! drill runs again from its start. The price is one run per edit. In return, the lab has no rule of its own, and what it
 //! shows is what `redrill run` gives for that text.
 
+mod backup;
 mod console;
+mod differences;
 mod document;
 mod edit;
+mod game;
 mod history;
 mod http;
 mod page;
+mod remedies;
 mod requests;
 mod runs;
+mod spare;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -20,14 +25,18 @@ mod view;
 use std::io::IsTerminal;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use redrill::reports::summary::command_line;
 use tokio::net::TcpListener;
 
+use self::backup::Backup;
 use self::document::Document;
+use self::http::Site;
 use self::state::Lab;
-use super::{Exit, files, interrupt, output};
+use super::{Exit, interrupt, output, saved};
 use crate::completions::DrillPath;
+use crate::exit::OrExit;
 use crate::servers::ServerArguments;
 
 /// The simulation runs on this stack, as on that of a main thread.
@@ -39,12 +48,19 @@ const STACK_BYTES: usize = 8 << 20;
 /// Ctrl-C.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LabArguments {
-    /// The drill: a file, or a name from `redrill drills`. Without one, the lab starts with six healthy nodes.
+    /// The drill: a file, or a name from `redrill drills`. Without one, the lab starts with six healthy nodes. An event log
+    /// (events.ndjson) is only shown.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: Option<PathBuf>,
     /// Take the nodes, zones and settings from this drill, such as one from `redrill import`.
     #[arg(long, value_name = "FILE")]
     cluster: Option<PathBuf>,
+    /// The seed of the run that is shown first.
+    #[arg(long, default_value_t = 0, value_name = "N")]
+    seed: u64,
+    /// Override a value of the drill, for example config.cluster-node-timeout=2000.
+    #[arg(long, value_name = "PATH=VALUE")]
+    set: Vec<String>,
     #[command(flatten)]
     servers: ServerArguments,
     /// The port on 127.0.0.1. By default, any free one.
@@ -56,26 +72,79 @@ pub(crate) struct LabArguments {
 }
 
 pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
-    let (drill, cluster) = (arguments.drill.as_deref(), arguments.cluster.as_deref());
-    let (document, drill) = Document::open(drill, cluster, arguments.servers.find()?)?;
-    let lab = Arc::new(Lab::new(document, drill));
-    let runner = std::thread::Builder::new().stack_size(STACK_BYTES).spawn({
-        let lab = Arc::clone(&lab);
-        move || runs::work(&lab)
-    });
-    runner.map_err(|error| Exit::NothingRan.because(format!("cannot start a thread: {error}")))?;
+    let site = match arguments.drill.as_deref() {
+        Some(path) if is_log(path) => Site::Report(report_of_log(path)?.into()),
+        Some(path) if !path.exists() && path.to_string_lossy().contains(':') => {
+            let import = command_line(&[
+                "redrill".into(),
+                "import".into(),
+                path.display().to_string(),
+            ]);
+            return Err(Exit::InvalidDrill.because(format!("the lab opens a drill, and connects to no cluster. Run `{import} --out cluster.toml`, and then `redrill lab --cluster cluster.toml`")));
+        }
+        _ => Site::Lab(start(arguments)?),
+    };
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     let runtime = runtime.enable_all().thread_stack_size(STACK_BYTES).build();
     let runtime = runtime.map_err(|error| Exit::NothingRan.because(error))?;
-    let served = runtime.block_on(serve(arguments, &lab));
+    let served = runtime.block_on(serve(arguments, &site));
     served.map_err(|why| Exit::Usage.because(why))?;
-    keep_unsaved(&lab);
+    if let Site::Lab(lab) = site
+        && let Some(words) = lab.state().backup.words()
+    {
+        output::message(&words);
+    }
     // A run may still go on, with real servers and their folder.
     redrill::sim::exit_during_runs(0)
 }
 
+fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
+    let (document, drill) = Document::open(
+        arguments.drill.as_deref(),
+        arguments.cluster.as_deref(),
+        &arguments.set,
+        arguments.servers.find()?,
+    )?;
+    let lab = Arc::new(Lab::new(
+        document,
+        drill,
+        arguments.seed,
+        Backup::new().or_exit(Exit::NothingRan)?,
+    ));
+    for work in [runs::work, remedies::work] {
+        let lab = Arc::clone(&lab);
+        let thread = std::thread::Builder::new()
+            .stack_size(STACK_BYTES)
+            .spawn(move || work(&lab));
+        thread
+            .map_err(|error| Exit::NothingRan.because(format!("cannot start a thread: {error}")))?;
+    }
+    Ok(lab)
+}
+
+fn is_log(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|end| end == "ndjson" || end == "gz")
+}
+
+fn report_of_log(path: &Path) -> Result<String, Exit> {
+    let trace = saved::log(path).or_exit(Exit::InvalidDrill)?;
+    let command = command_line(&[
+        "redrill".into(),
+        "replay".into(),
+        path.display().to_string(),
+    ]);
+    let report = OnceLock::new();
+    let _ = redrill::replay(&trace, &command, &|run| _ = report.set(run.report()));
+    report.into_inner().flatten().ok_or_else(|| {
+        Exit::NothingRan.because(format!(
+            "the cluster of this log did not form. `{command}` says why"
+        ))
+    })
+}
+
 /// Returns after Ctrl-C.
-async fn serve(arguments: &LabArguments, lab: &Arc<Lab>) -> Result<(), String> {
+async fn serve(arguments: &LabArguments, site: &Site) -> Result<(), String> {
     let port = arguments.port;
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await;
     let listener = listener
@@ -93,23 +162,8 @@ async fn serve(arguments: &LabArguments, lab: &Arc<Lab>) -> Result<(), String> {
         output::message("No browser could be started. Open the address yourself.");
     }
     tokio::select! {
-        () = http::serve(listener, Arc::clone(lab), token) => {}
+        () = http::serve(listener, site.clone(), token) => {}
         _ = interrupted => {}
     }
     Ok(())
-}
-
-/// Ctrl-C must not lose an hour of work.
-fn keep_unsaved(lab: &Lab) {
-    let state = lab.state();
-    let text = state.history.text();
-    if state.document.is_saved(text) {
-        return;
-    }
-    let digest = xxhash_rust::xxh3::xxh3_64(text.as_bytes()) as u32;
-    let path = Path::new("redrill-out").join(format!("lab-unsaved-{digest:08x}.toml"));
-    match files::write_text(&path, text) {
-        Ok(()) => output::message(&format!("Your last edits are in {}", path.display())),
-        Err(why) => output::error(&why),
-    }
 }

@@ -6,11 +6,18 @@ use redrill::reports::html::{LiveRun, RUN_STYLES, script_with};
 pub(super) const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \
                                  img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
+/// A report has its own policy, but only a header can forbid frames.
+pub(super) const POLICY_OF_REPORT: &str = "frame-ancestors 'none'";
+
 pub(super) fn html() -> String {
-    let [picture, timeline] = LiveRun::frames();
-    let page = include_str!("page/index.html");
-    page.replace("<!-- picture -->", &picture)
-        .replace("<!-- timeline -->", &timeline)
+    let frames = LiveRun::frames(include_str!("page/controls.html"));
+    let parts = ["header", "picture", "timeline", "events"]
+        .into_iter()
+        .zip(frames);
+    parts.fold(
+        include_str!("page/index.html").to_owned(),
+        |page, (name, frame)| page.replace(&format!("<!-- {name} -->"), &frame),
+    )
 }
 
 pub(super) fn styles() -> String {
@@ -27,6 +34,8 @@ pub(super) fn script() -> String {
         include_str!("page/editor.js"),
         include_str!("page/console.js"),
         include_str!("page/seeds.js"),
+        include_str!("page/tabs.js"),
+        include_str!("page/game.js"),
         include_str!("page/main.js"),
     ])
 }

@@ -4,9 +4,10 @@ use redrill::{Drill, LibraryDrill};
 use serde::Deserialize;
 
 use super::console::{self, Question};
+use super::differences;
 use super::edit::Edit;
+use super::game::{self, Move};
 use super::history::Gesture;
-use super::runs::SEEDS;
 use super::state::{Lab, State};
 
 /// `Request` in `page/types.d.ts`.
@@ -29,9 +30,15 @@ pub(super) enum Request {
     Redo,
     /// Shows a run of the current variant, or returns to the pinned one for it.
     Show {
-        seed: u64,
+        /// A number of JavaScript cannot hold each seed.
+        seed: String,
         pinned: bool,
     },
+    /// Pins the present variant, and applies one of its remedies.
+    Try {
+        remedy: usize,
+    },
+    Game(Move),
     Repair,
     Pin,
     Unpin,
@@ -43,8 +50,13 @@ pub(super) enum Request {
 impl Request {
     /// An error is a sentence for the user. Nothing has changed then.
     pub(super) fn carry_out(self, lab: &Lab) -> Result<(), String> {
+        if lab.state().secret_game().is_some() && !matches!(self, Self::Ask(_) | Self::Game(_)) {
+            return Err("finish or leave the game first".to_owned());
+        }
         match self {
-            Self::Ask(question) => console::ask(lab, &question),
+            Self::Ask(question) => console::ask(lab, question),
+            Self::Game(chosen) => game::play(lab, chosen),
+            Self::Try { remedy } => lab.change(|state| state.try_remedy(remedy)),
             Self::Edit { edit, gesture } => lab.change(|state| {
                 let drill = state.edited(&edit, gesture)?;
                 state.history.change(drill.text().to_owned(), gesture);
@@ -73,7 +85,7 @@ impl Request {
                 state.read_text();
                 Ok(())
             }),
-            Self::Show { seed, pinned } => lab.change(|state| state.show(seed, pinned)),
+            Self::Show { seed, pinned } => lab.change(|state| state.show(&seed, pinned)),
             Self::Repair => lab.change(|state| {
                 state.repaired = Some(state.current.id);
                 Ok(())
@@ -83,11 +95,18 @@ impl Request {
                 Ok(())
             }),
             Self::Save => lab.change(|state| {
+                if state.game.is_some() {
+                    return Err(
+                        "this is the drill of a game. Download it, or leave the game".to_owned(),
+                    );
+                }
                 state.check_text()?;
                 state.document.save(state.history.text())
             }),
             Self::Downloaded => lab.change(|state| {
-                state.document.downloaded(state.history.text());
+                if state.game.is_none() {
+                    state.document.downloaded(state.history.text());
+                }
                 Ok(())
             }),
         }
@@ -107,13 +126,20 @@ impl State {
     /// The drill after an edit. The edits of a gesture all start from the text before it.
     pub(super) fn edited(&self, edit: &Edit, gesture: Option<Gesture>) -> Result<Drill, String> {
         self.check_text()?;
-        let text = edit.apply(self.history.before(gesture))?;
+        let text = edit.apply(
+            self.history.before(gesture),
+            &self.current.drill.scenario().cluster,
+        )?;
         self.document
             .parse(&text)
             .map_err(|rejection| rejection.in_words())
     }
 
-    fn replace_text(&mut self, text: String, gesture: Option<Gesture>) -> Result<(), String> {
+    pub(super) fn replace_text(
+        &mut self,
+        text: String,
+        gesture: Option<Gesture>,
+    ) -> Result<(), String> {
         redrill::internal::check_size(text.len() as u64, redrill::sim::limits::TEXT_MB)
             .map_err(|error| error.to_string())?;
         self.history.change(text, gesture);
@@ -121,10 +147,24 @@ impl State {
         Ok(())
     }
 
-    fn show(&mut self, seed: u64, of_pinned: bool) -> Result<(), String> {
-        if seed >= SEEDS {
-            return Err(format!("the lab runs the seeds below {SEEDS}"));
-        }
+    fn try_remedy(&mut self, index: usize) -> Result<(), String> {
+        self.check_text()?;
+        let mut remedies = self
+            .current
+            .remedies
+            .iter()
+            .flatten()
+            .flat_map(|found| &found.remedies);
+        let remedy = remedies
+            .nth(index)
+            .ok_or("the drill has changed since this remedy was found")?;
+        let text = differences::with_overrides(&self.current.drill, &remedy.set)?;
+        self.pinned = Some(self.current.clone());
+        self.replace_text(text, None)
+    }
+
+    fn show(&mut self, seed: &str, of_pinned: bool) -> Result<(), String> {
+        let seed = seed.parse().map_err(|_| "a seed is a number")?;
         if let Some(pinned) = self.pinned.as_ref().filter(|_| of_pinned) {
             self.replace_text(pinned.drill.text().to_owned(), None)?;
         }

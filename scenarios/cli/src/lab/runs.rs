@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use redrill::internal::Depth;
-use redrill::reports::html::LiveRun;
+use redrill::reports::html::{LiveRun, Observed};
 use redrill::reports::summary::{RunSummary, explanations};
 use redrill::sim::panics;
 use redrill::{Drill, FinishedRun};
@@ -22,12 +22,12 @@ struct Task {
     run: RunId,
     drill: Arc<Drill>,
     has_picture: bool,
+    is_game: bool,
 }
 
 struct Done {
     summary: RunSummary,
-    /// JSON.
-    picture: Option<String>,
+    picture: Option<Shown>,
 }
 
 pub(super) fn work(lab: &Lab) {
@@ -55,6 +55,7 @@ fn next_task(state: &State) -> Option<Task> {
         },
         drill: Arc::clone(&variant.drill),
         has_picture,
+        is_game: state.game.is_some(),
     };
     if !state.is_shown() && state.current.failure.is_none() {
         return Some(task(&state.current, state.seed, true));
@@ -63,11 +64,8 @@ fn next_task(state: &State) -> Option<Task> {
         .into_iter()
         .flatten();
     variants
-        .filter(|variant| variant.failure.is_none())
-        .find_map(|variant| {
-            let seed = (0..SEEDS).find(|seed| !variant.runs.contains_key(seed))?;
-            Some(task(variant, seed, false))
-        })
+        .filter(|variant| variant.failure.is_none() && state.secret_game().is_none())
+        .find_map(|variant| Some(task(variant, variant.missing_seed()?, false)))
 }
 
 impl Task {
@@ -84,8 +82,8 @@ impl Task {
         };
         let picture = OnceLock::new();
         let draw = |run: &FinishedRun<'_>| {
-            if let Some(json) = self.has_picture.then(|| picture_of(run, self)).flatten() {
-                picture.get_or_init(|| json);
+            if let Some(shown) = self.has_picture.then(|| picture_of(run, self)).flatten() {
+                picture.get_or_init(|| shown);
             }
         };
         let depth = if self.run.with_repair {
@@ -126,31 +124,44 @@ impl Task {
         for variant in self.variants(state) {
             variant.runs.insert(self.run.seed, done.summary.clone());
         }
-        if let Some(json) = done.picture {
-            state.shown = Some(Shown {
-                run: self.run,
-                json: json.into(),
-            });
-        }
+        state.shown = done.picture.or(state.shown.take());
     }
 }
 
-/// `Picture` in `page/types.d.ts`.
-fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<String> {
+/// Its JSON is `RunPicture` in `page/types.d.ts`.
+fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<Shown> {
     let explanations = explanations(std::slice::from_ref(run.summary));
     let scenario = task.drill.scenario();
     let hosts = (0..scenario.cluster.nodes.len())
         .map(|node| Some(scenario.deployment.host(node)?.name.clone()));
     let hosts: Vec<Option<String>> = hosts.collect();
-    let live = LiveRun::of(&run.report_data(&explanations)?, run.summary, &hosts);
+    let report = run.report_data(&explanations)?;
+    let live = LiveRun::of(&report, run.summary, &hosts);
     let texts = json!({
+        "headline": live.headline,
         "answers": live.answers,
-        "explanations": live.explanations,
+        "why": live.explanations,
         "canRepair": live.repair.is_some() && !task.run.with_repair,
         "repair": live.repair.filter(|_| task.run.with_repair).unwrap_or_default(),
         "legend": live.legend,
         "traceHash": run.summary.trace_hash,
-        "namedHosts": hosts.iter().flatten().collect::<Vec<_>>(),
     });
-    Some(format!("{{\"texts\":{texts},\"data\":{}}}", live.data))
+    Some(Shown {
+        run: task.run,
+        json: format!("{{\"texts\":{texts},\"data\":{}}}", live.data).into(),
+        observed: task.is_game.then(|| Observed::of(&report)),
+    })
+}
+
+/// `report.html` of a run, which opens at a time of the drill.
+pub(super) fn report(drill: &Drill, seed: u64, at_ms: Option<u32>) -> Result<String, String> {
+    let report = OnceLock::new();
+    let done = drill.simulate_watched(seed, Depth::Cause, &|_| true, &|run| {
+        _ = report.set(run.report_at(at_ms))
+    });
+    done.map_err(|error| error.to_string())?;
+    report
+        .into_inner()
+        .flatten()
+        .ok_or_else(|| "the run has no result".to_owned())
 }

@@ -1,21 +1,27 @@
 //! All that the lab knows. The page keeps only its time and its selection, so a reload loses nothing.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use redrill::Drill;
+use redrill::reports::html::Observed;
+use redrill::reports::remedies::Remedies;
 use redrill::reports::summary::RunSummary;
 use tokio::sync::watch;
 
+use super::backup::Backup;
 use super::console::Exchange;
 use super::document::{Document, Rejection};
 use super::edit::{self, Handles};
+use super::game::Game;
 use super::history::History;
+use super::runs::SEEDS;
 
 pub(super) struct Lab {
     state: Mutex<State>,
-    /// Wakes the thread of the runs.
+    /// Wakes the threads of the runs and the remedies.
     changed: Condvar,
     /// Counts the changes, for pages that wait for the next one.
     pub(super) version: watch::Sender<u64>,
@@ -36,6 +42,9 @@ pub(super) struct State {
     /// The share of the run for the picture that is done.
     pub(super) progress: f64,
     pub(super) console: VecDeque<Exchange>,
+    pub(super) backup: Backup,
+    /// The text and the runs are then those of the game.
+    pub(super) game: Option<Game>,
 }
 
 /// One text of the drill, and its runs so far.
@@ -49,6 +58,9 @@ pub(super) struct Variant {
     pub(super) runs: BTreeMap<u64, RunSummary>,
     /// Why it cannot run.
     pub(super) failure: Option<String>,
+    pub(super) remedies: Option<Result<Remedies, String>>,
+    /// Stops the search for them.
+    pub(super) is_replaced: Arc<AtomicBool>,
 }
 
 /// One run of one variant.
@@ -63,6 +75,8 @@ pub(super) struct RunId {
 pub(super) struct Shown {
     pub(super) run: RunId,
     pub(super) json: Bytes,
+    /// Only in a game.
+    pub(super) observed: Option<Observed>,
 }
 
 impl Variant {
@@ -73,7 +87,13 @@ impl Variant {
             drill: Arc::new(drill),
             runs: BTreeMap::new(),
             failure: None,
+            remedies: None,
+            is_replaced: Arc::default(),
         }
+    }
+
+    pub(super) fn missing_seed(&self) -> Option<u64> {
+        (0..SEEDS).find(|seed| !self.runs.contains_key(seed))
     }
 }
 
@@ -84,6 +104,18 @@ impl State {
             variant: self.current.id,
             seed: self.seed,
             with_repair: self.repaired == Some(self.current.id),
+        }
+    }
+
+    /// The game whose failure the page must not learn yet.
+    pub(super) fn secret_game(&self) -> Option<&Game> {
+        self.game.as_ref().filter(|game| game.debrief.is_none())
+    }
+
+    pub(super) fn back_up(&mut self) {
+        if self.game.is_none() {
+            self.backup
+                .keep(Some(self.history.text()).filter(|text| !self.document.is_saved(text)));
         }
     }
 
@@ -104,6 +136,7 @@ impl State {
     pub(super) fn take(&mut self, drill: Drill) {
         self.rejection = None;
         if drill.text() != self.current.drill.text() {
+            self.current.is_replaced.store(true, Ordering::Relaxed);
             self.current = Variant::new(self.current.id + 1, drill);
             self.progress = 0.0;
         }
@@ -111,14 +144,16 @@ impl State {
 }
 
 impl Lab {
-    pub(super) fn new(document: Document, drill: Drill) -> Self {
+    pub(super) fn new(document: Document, drill: Drill, seed: u64, backup: Backup) -> Self {
         let state = State {
             document,
             history: History::new(drill.text().to_owned()),
             rejection: None,
             current: Variant::new(0, drill),
             pinned: None,
-            seed: 0,
+            seed,
+            backup,
+            game: None,
             repaired: None,
             shown: None,
             progress: 0.0,
@@ -139,7 +174,7 @@ impl Lab {
         let mut state = self.state();
         let result = change(&mut state);
         self.version.send_modify(|version| *version += 1);
-        self.changed.notify_one();
+        self.changed.notify_all();
         result
     }
 

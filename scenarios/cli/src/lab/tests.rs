@@ -7,7 +7,12 @@ use super::edit::Edit;
 
 fn edited(text: &str, edit: Value) -> String {
     let edit: Edit = serde_json::from_value(edit).unwrap();
-    let edited = edit.apply(text).unwrap();
+    let edited = edit
+        .apply(
+            text,
+            &redrill::Drill::parse(text).unwrap().scenario().cluster,
+        )
+        .unwrap();
     redrill::Drill::parse(&edited).unwrap();
     edited
 }
@@ -59,7 +64,7 @@ fn a_drill_of_the_library_runs_on_the_cluster_of_the_command_line() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "cluster = { masters = 5, zones = ['a', 'b'] }").unwrap();
     for (cluster, masters) in [(Some(file.path()), 5), (None, 3)] {
-        let (document, _) = Document::open(None, cluster, Default::default()).unwrap();
+        let (document, _) = Document::open(None, cluster, &[], Default::default()).unwrap();
         let text = document
             .text_of(&redrill::LibraryDrill::named("az-loss").unwrap())
             .unwrap();
@@ -73,5 +78,48 @@ fn a_drill_of_the_library_runs_on_the_cluster_of_the_command_line() {
                 .count(),
             masters
         );
+    }
+}
+
+#[test]
+fn a_new_replica_joins_a_counted_and_a_listed_cluster() {
+    let listed = "cluster.zones = ['a', 'b']\ncluster.node = [{ name = 'm1', address = '192.0.2.1:6379', slots = '0-16383' }]\n";
+    for text in ["", listed] {
+        let edit = json!({"kind": "add-replica", "master": "m1", "atMs": 1000});
+        let text = edited(&edited(text, edit.clone()), edit);
+        let drill = redrill::Drill::parse(&text).unwrap().script(|cluster| {
+            cluster.advance(std::time::Duration::from_secs(3));
+            assert!(
+                cluster
+                    .replicas_of("m1")
+                    .ends_with(&["s1".to_owned(), "s2".to_owned()])
+            );
+            Ok(())
+        });
+        drill.run().unwrap().assert_valid();
+    }
+}
+
+#[test]
+fn overrides_become_text_that_means_the_same_and_keeps_the_comments() {
+    let set = [
+        "config.cluster-node-timeout=1000",
+        "workload.clients.timeout=4s",
+        "cluster.zones=['a', 'b']",
+        "engine=valkey-8.1",
+    ]
+    .map(str::to_owned);
+    for text in [
+        "# why\n[config]\ncluster-node-timeout = 2000\n",
+        "workload = { writes = 0.5 } # why\n",
+        "# why\nconfig.appendonly = 'yes'\n",
+    ] {
+        let drill = redrill::Drill::parse(text).unwrap();
+        let changed = super::differences::with_overrides(&drill, &set).unwrap();
+        assert_eq!(
+            redrill::Drill::parse(&changed).unwrap().keys(),
+            drill.with_changes(&set).unwrap().keys()
+        );
+        assert!(changed.contains("# why"), "{changed}");
     }
 }

@@ -1,12 +1,13 @@
 //! The state of the lab as the page gets it: `LabState` in `page/types.d.ts`.
 
-use redrill::reports::html::LiveRun;
+use redrill::reports::html::{LiveRun, remedies};
 use redrill::reports::summary::{Assessment, DrillOutcome, RunSummary, Summary, command_line};
 use redrill::sim::scenario::Measure;
 use redrill::{Diagnostic, LibraryDrill};
 use redrill_node::Engine;
 use serde_json::{Value, json};
 
+use super::differences;
 use super::document::Rejection;
 use super::edit::Persistence;
 use super::runs::SEEDS;
@@ -38,10 +39,45 @@ pub(super) fn setup(state: &State) -> Value {
 }
 
 pub(super) fn of(state: &State, version: u64) -> Value {
-    let text = state.history.text();
-    let is_running = !state.is_shown() && state.current.failure.is_none();
+    let nodes: Vec<_> = state
+        .current
+        .drill
+        .scenario()
+        .cluster
+        .nodes
+        .iter()
+        .map(|node| {
+            let ip = node.ip.map(|ip| ip.to_string()).unwrap_or_default();
+            json!({"name": node.name, "label": format!("{} {ip}:{}", node.name, node.port)})
+        })
+        .collect();
+    let game = state.secret_game().map(|game| {
+        let observed = state.shown.as_ref().filter(|_| state.is_shown()).and_then(|shown| shown.observed.as_ref());
+        json!({"number": game.number, "nowMs": game.now_ms, "endMs": game.end_ms(), "observed": observed.map(|observed| observed.until(game.now_ms))})
+    });
     json!({
         "version": version,
+        "nodes": nodes,
+        "console": state.console,
+        "failure": state.current.failure,
+        "drill": game.is_none().then(|| drill(state)),
+        "game": game,
+    })
+}
+
+/// All that a game hides.
+fn drill(state: &State) -> Value {
+    let text = state.history.text();
+    let question = state.current.drill.scenario().question.as_ref();
+    let found = state.current.remedies.as_ref();
+    let is_running = !state.is_shown() && state.current.failure.is_none();
+    json!({
+        "question": question,
+        "comment": question.map(|question| opening_comment(text, question)),
+        "backup": state.backup.words(),
+        "debrief": state.game.as_ref().and_then(|game| game.debrief.as_ref()),
+        "remedies": found.and_then(|found| found.as_ref().ok()).map(remedies),
+        "remediesFailure": found.and_then(|found| found.as_ref().err()),
         "text": text,
         "mistakes": mistakes(state),
         "isValid": state.rejection.is_none(),
@@ -49,15 +85,28 @@ pub(super) fn of(state: &State, version: u64) -> Value {
         "canUndo": state.history.can_undo(),
         "canRedo": state.history.can_redo(),
         "command": command(state),
-        "seed": state.seed,
+        "seed": state.seed.to_string(),
         "handles": state.current.handles,
         "shown": state.shown.as_ref().map(|shown| format!("{:?}", shown.run)),
         "progress": is_running.then_some(state.progress),
-        "failure": state.current.failure,
-        "current": variant(&state.current, state.seed),
-        "pinned": state.pinned.as_ref().map(|pinned| variant(pinned, state.seed)),
-        "console": state.console,
+        "current": variant(&state.current, state.pinned.as_ref(), state.seed),
+        "pinned": state.pinned.as_ref().map(|pinned| variant(pinned, Some(&state.current), state.seed)),
     })
+}
+
+/// A line for each paragraph, and for each item of a list.
+fn opening_comment(text: &str, question: &str) -> String {
+    let lines: Vec<_> = text
+        .lines()
+        .map_while(|line| line.strip_prefix('#'))
+        .map(str::trim)
+        .collect();
+    let paragraphs = lines.chunk_by(|_, next| !next.is_empty() && !next.starts_with("- "));
+    let paragraphs = paragraphs.map(|lines| lines.join(" ").trim().to_owned());
+    paragraphs
+        .filter(|paragraph| paragraph != question)
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn command(state: &State) -> String {
@@ -86,7 +135,7 @@ fn mistakes(state: &State) -> Vec<Value> {
     shown.collect()
 }
 
-fn variant(variant: &Variant, shown_seed: u64) -> Value {
+fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value {
     let scenario = variant.drill.scenario();
     let runs = variant.runs.values();
     let summary = Summary::new(
@@ -98,6 +147,7 @@ fn variant(variant: &Variant, shown_seed: u64) -> Value {
     let assessment = (!variant.runs.is_empty()).then(|| summary.assessment());
     json!({
         "id": variant.id,
+        "difference": other.map(|other| differences::words(&variant.drill.keys(), &other.drill.keys())),
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
         "persistence": Persistence::of(&scenario.config),
         "engine": scenario.engine.name(),
@@ -115,5 +165,5 @@ fn point(run: &RunSummary) -> Value {
         let is_known = !value.at_least || value.value > 0.0;
         is_known.then(|| json!({"value": value.value, "words": value.words(measure.unit())}))
     });
-    json!({"seed": run.seed, "values": values})
+    json!({"seed": run.seed.to_string(), "values": values})
 }

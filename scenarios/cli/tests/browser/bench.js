@@ -34,11 +34,12 @@ async function compareTimes(browser, masters) {
   for (let pair = 1; pair <= PAIRS; pair++) {
     edits.push(await lab.page.evaluate(editInPage, 5000 + pair));
     await lab.press("Save");
-    // The further seeds would slow the command down.
-    await lab.page.getByText("20 of 20 runs", { exact: true }).waitFor();
+    // The further seeds and the remedies would slow the command down.
+    lab.process.kill("SIGSTOP");
     const began = performance.now();
     lab.folder.redrill("run", "drill.toml");
     runs.push(performance.now() - began);
+    lab.process.kill("SIGCONT");
   }
   const [edit, run] = [median(edits), median(runs)];
   console.log(`${2 * masters} nodes: edit ${edit.toFixed(0)} ms, run ${run.toFixed(0)} ms, ratio ${(edit / run).toFixed(2)}`);

@@ -46,7 +46,7 @@ class RunPage {
   errors = [];
 
   async open(browser, url, options = {}) {
-    this.page = await browser.newPage({ viewport: { width: 1400, height: 1000 }, ...options });
+    this.page = await browser.newPage({ viewport: { width: 1366, height: 768 }, ...options });
     this.page.setDefaultTimeout(60_000);
     this.page.on("pageerror", (error) => this.errors.push(error.stack));
     // A request that the lab refuses is logged too, but is no defect of the page.
@@ -67,6 +67,10 @@ class RunPage {
     return this.page.getByRole("button", { name, exact: true });
   }
 
+  words(selector) {
+    return this.page.locator(selector).textContent();
+  }
+
   goTo(seconds) {
     return this.page.locator("#time").fill(String(Math.round(seconds * 1000)));
   }
@@ -79,9 +83,9 @@ class RunPage {
 
 class Lab extends RunPage {
   /** With the text of a drill, the lab opens it as `drill.toml`. */
-  static async start(browser, { drill, words = [], ...options } = {}) {
+  static async start(browser, { drill, files = {}, words = [], ...options } = {}) {
     const lab = new Lab();
-    lab.folder = new Folder(drill ? { "drill.toml": drill } : {});
+    lab.folder = new Folder(drill ? { "drill.toml": drill } : files);
     const all = ["lab", ...(drill ? ["drill.toml"] : []), ...words];
     lab.process = spawn(REDRILL, all, { cwd: lab.folder.path, stdio: ["ignore", "pipe", "ignore"] });
     lab.exited = once(lab.process, "exit");
@@ -107,28 +111,50 @@ class Lab extends RunPage {
     await this.settle();
   }
 
+  tab(name) {
+    return this.page.getByRole("tab", { name }).click();
+  }
+
   async breakNodes(action, names, lasts) {
-    await this.choose("#lasts", { label: lasts });
     for (const name of names) await this.node(name).click({ modifiers: ["Shift"] });
+    if (lasts) await this.choose("#lasts", { label: lasts });
     await this.press(action);
   }
 
-  async setTimeout(ms) {
-    await this.page.locator("#node-timeout").fill(String(ms));
-    await this.page.locator("#node-timeout").blur();
+  async inSettings(change) {
+    await this.page.locator("#cluster").click();
+    await change();
+    await this.page.locator("#cluster").click();
     await this.settle();
   }
 
+  setTimeout(ms) {
+    return this.inSettings(() => this.page.locator("#node-timeout").fill(String(ms)));
+  }
+
   async type(text) {
+    await this.tab("Drill");
     await this.page.locator("#text").fill(text);
     await this.settle();
   }
 
   async ask(node, command) {
+    await this.tab("Console");
     await this.page.locator("#asked").selectOption(node);
     await this.page.locator("#line").fill(command);
     await this.press("Send");
     return this.page.locator(".exchange pre").last().textContent();
+  }
+
+  async beginGame(number) {
+    await this.page.getByText("Game day", { exact: true }).click();
+    await this.page.locator("#number").fill(String(number));
+    await this.press("Begin");
+  }
+
+  /** Waits until nothing runs in the background. */
+  rest() {
+    return this.page.locator("#remedies > .note").waitFor({ state: "attached", timeout: 600_000 });
   }
 
   async drag(from, to) {
@@ -162,9 +188,9 @@ class Lab extends RunPage {
     return this.page.locator("#notice").textContent();
   }
 
-  async interrupt() {
+  async interrupt(signal = "SIGINT") {
     await this.page.close();
-    this.process.kill("SIGINT");
+    this.process.kill(signal);
     return (await this.exited)[0];
   }
 

@@ -3,8 +3,7 @@
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
 const http = require("node:http");
-const { after, before, test } = require("node:test");
-const { Lab, startBrowser } = require("./lab.js");
+const { inLab } = require("./in-lab.js");
 
 const DRILL = `# Our cluster.
 duration = "30s" # long enough
@@ -15,31 +14,18 @@ cluster-node-timeout = 2000 # ms
 `;
 const KILL = `${DRILL}\n[[step]]\nat = "3s" # the incident\ncrash = "m1"\nrestart-after = "10s"\n`;
 
-let browser;
-before(async () => (browser = await startBrowser()));
-after(() => browser.close());
-
-function inLab(sentence, options, body) {
-  test(sentence, async () => {
-    const lab = await Lab.start(browser, options);
-    try {
-      await body(lab);
-    } finally {
-      await lab.close();
-    }
-  });
-}
-
 inLab("without a drill, it has six healthy nodes and offers the library", {}, async (lab) => {
   assert.equal(await lab.page.locator(".node").count(), 6);
   assert.deepEqual(await lab.answers(), ["no failover took place", "yes", "no"]);
   await lab.choose("#library", "kill-master");
   assert.match((await lab.answers())[0], /^yes: 1 failover/);
+  assert.match(await lab.page.locator("#about").innerText(), /^How long do clients wait.*\?\s+One writer/);
+  assert.equal(await lab.interrupt(), 0);
 });
 
 inLab("the tutorial rescues a cluster that has lost two masters", {}, async (lab) => {
   await lab.breakNodes("Kill", ["m1", "m2"], "for good");
-  assert.match(await lab.page.locator("#explanations").textContent(), /2 of the 3 masters/);
+  assert.match(await lab.page.locator("#why").textContent(), /2 of the 3 masters/);
   assert.match(await lab.page.locator("#points").textContent(), /unknown/, "writes that cannot be checked are no point at 0");
   await lab.goTo(20);
   assert.match(await lab.ask("r1", "CLUSTER INFO"), /cluster_state:fail/);
@@ -52,13 +38,13 @@ inLab("the tutorial rescues a cluster that has lost two masters", {}, async (lab
   await lab.goTo(50);
   assert.match(await lab.card("r2"), /^r2; master/);
   assert.match(await lab.ask("r1", "CLUSTER INFO"), /cluster_state:ok/);
-  assert.equal(await lab.page.locator("#answers .badge").textContent(), "PASS");
+  assert.equal(await lab.page.locator("#headline .badge").textContent(), "PASS");
 });
 
 inLab("a cluster that stays down fails its runs, and gets a repair if one asks", { drill: DRILL }, async (lab) => {
   assert.equal(await lab.button("Suggest a repair").count(), 0);
   await lab.breakNodes("Kill", ["m1", "m2"], "for good");
-  await lab.page.getByText("These runs do not pass").waitFor();
+  await lab.page.getByText("These runs do not pass").waitFor({ state: "attached" });
   await lab.press("Suggest a repair");
   assert.match(await lab.page.locator("#repair").textContent(), /TAKEOVER/);
 });
@@ -143,6 +129,7 @@ inLab("a mistake shows at its line, and the last result stays", { drill: KILL },
 
 inLab("a point opens the run of its seed, also that of a pinned variant", { drill: KILL }, async (lab) => {
   const hash = JSON.parse(lab.folder.redrill("run", "drill.toml", "--seed", "1", "--format", "json")).runs[0].trace_hash;
+  await lab.tab("Seeds");
   await lab.press("Pin to compare");
   await lab.setTimeout(1000);
   await lab.page.locator('.point[data-seed="1"][data-pinned="true"]').first().press("Enter");
@@ -150,7 +137,7 @@ inLab("a point opens the run of its seed, also that of a pinned variant", { dril
   assert.deepEqual([await lab.text(), await lab.traceHash()], [KILL, hash]);
 });
 
-inLab("a reload and Ctrl-C lose nothing", { drill: DRILL }, async (lab) => {
+inLab("a reload and a closed terminal lose nothing", { drill: DRILL }, async (lab) => {
   await lab.breakNodes("Kill", ["m1"], "for 5 s");
   await lab.goTo(12);
   const shown = async () => [await lab.text(), await lab.traceHash(), await lab.page.locator("#now").textContent()];
@@ -158,7 +145,7 @@ inLab("a reload and Ctrl-C lose nothing", { drill: DRILL }, async (lab) => {
   await lab.page.reload();
   await lab.settle();
   assert.deepEqual(await shown(), before);
-  assert.equal(await lab.interrupt(), 0);
+  await lab.interrupt("SIGHUP");
   const [kept] = fs.readdirSync(`${lab.folder.path}/redrill-out`);
   assert.equal(lab.folder.read(`redrill-out/${kept}`), before[0]);
 });
@@ -177,6 +164,7 @@ inLab("a file keeps its line ends, and is not overwritten if it has changed", { 
 
 inLab("a long run shows progress, and a new edit cancels it", { drill: DRILL }, async (lab) => {
   const hash = await lab.traceHash();
+  await lab.tab("Drill");
   await lab.page.locator("#text").fill(`${DRILL.replace("30s", "1h")}[cluster]\nmasters = 100\n`);
   await lab.page.locator("#progress").waitFor();
   await lab.type(DRILL);
@@ -201,8 +189,8 @@ inLab("a text from the page cannot name a file", { drill: DRILL }, async (lab) =
 const LUCKY = `duration = "12s"\nconfig.cluster-node-timeout = 2000\nstep = [{ at = "2s", crash = "m2", restart-after = "3s" }]\n`;
 
 inLab("the headline covers all seeds, and opens the worst", { drill: LUCKY }, async (lab) => {
-  const headline = lab.page.locator("#answers .answer");
-  await headline.getByText(/Of 20 seeds, [1-9]\d? failed and \d+ lost writes/).waitFor();
+  const headline = lab.page.locator("#headline .answer");
+  await headline.getByText(/Of 20 seeds, [1-9]\d? failed, and writes were lost in \d+/).waitFor();
   assert.doesNotMatch(await headline.textContent(), /PASS|no write was lost/);
   await headline.getByRole("button", { name: "Open the worst" }).click();
   await headline.getByText(/Below is seed [1-9]/).waitFor();
@@ -236,8 +224,8 @@ inLab(`random edits keep the comments, and give what redrill run gives (LAB_SEED
     () => lab.breakNodes(oneOf("Kill", "Stall", "Cut off"), [node()], oneOf("for 2 s", "for 5 s", "for 20 s")),
     () => lab.ask(node(), oneOf("CLUSTER FAILOVER", "CLUSTER FAILOVER TAKEOVER", "DBSIZE", "SAVE")),
     () => lab.setTimeout(oneOf(1000, 2000, 5000)),
-    () => lab.choose("#persistence", { index: below(5) }),
-    () => lab.choose("#engine", { index: below(3) }),
+    () => lab.inSettings(() => lab.choose("#persistence", { index: below(5) })),
+    () => lab.inSettings(() => lab.choose("#engine", { index: below(3) })),
     async () => (await handles.count()) && handles.nth(below(await handles.count())).press(oneOf("ArrowLeft", "ArrowRight")),
     () => lab.page.locator("#undo").press("Enter"),
   ];

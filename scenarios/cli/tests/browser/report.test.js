@@ -50,7 +50,7 @@ for (const out of ["one", "three"]) {
     assert.match(await report.card("r1"), /replica of m1; link up/);
     await report.goTo(12);
     assert.match(await report.card("r1"), /^r1; master, epoch \d+; 0.5460/);
-    assert.match(await report.card("m1"), /cut off.*FAIL on 5/);
+    assert.match(await report.card("m1"), /no majority.*FAIL on 5/);
     await report.node("m1").click();
     assert.match(await report.card("r1"), /replica of m1.*PFAIL/);
   });
@@ -58,14 +58,14 @@ for (const out of ["one", "three"]) {
 
 async function cutOffAt(report, seconds) {
   await report.goTo(seconds);
-  const names = await report.page.locator(".node.cut-off b").allTextContents();
+  const names = await report.page.locator(".node.is-cut-off b").allTextContents();
   return names.sort();
 }
 
 inReport("the half with most of the masters is not cut off, and its FAIL marks show", { out: "halves" }, async (report) => {
   assert.deepEqual(await cutOffAt(report, 1), []);
   assert.deepEqual(await cutOffAt(report, 12), ["m3", "r1", "r2"]);
-  assert.match(await report.card("m3"), /cut off.*FAIL on 3/);
+  assert.match(await report.card("m3"), /no majority.*FAIL on 3/);
   assert.deepEqual(await cutOffAt(report, 18), []);
 });
 
@@ -83,11 +83,11 @@ inReport("it plays, pauses, and goes from event to event until the election", {}
   await report.goTo(0);
   while (!(await report.card("r1")).startsWith("r1; master")) {
     const before = await time();
-    await report.button("Next event").click();
+    await report.button("Next").click();
     assert.ok((await time()) > before);
   }
-  assert.match(await report.card("r1"), /2 of 2 votes/);
-  assert.equal(await page.locator("#links .vote").count(), 2);
+  assert.match(await report.card("r1"), /2 votes, 2 needed/);
+  assert.equal(await page.locator(".is-voter").count(), 2);
 });
 
 inReport("the timeline zooms, and names its events for the keyboard", {}, async (report, page) => {

@@ -28,7 +28,7 @@ pub(super) use self::course::Course;
 pub(super) use self::group::{Group, groups};
 use self::log::Log;
 use self::of_loss::Loss;
-pub(super) use self::words::list;
+pub(crate) use self::words::list;
 use self::words::{time, up_to};
 use crate::history::History;
 use crate::text::{TERMINAL_WIDTH, counted, grouped, labelled, wrapped};
@@ -101,7 +101,7 @@ pub enum StoryEventKind {
     Refusal,
     End,
     Loss,
-    /// A start, a sync, or the move of a slot.
+    /// A start, a sync, a failed probe, or the move of a slot.
     Change,
     Violation,
     #[serde(other)]
@@ -154,7 +154,7 @@ impl Story {
             (Minority, 0),
             (MarkedFail, 0),
             (Refusal, 1),
-            (Fault, 3),
+            (Fault, 2),
         ] {
             story.shorten(MOST_EVENTS + 1, least, |event| event.kind == kind);
         }
@@ -241,6 +241,11 @@ impl fmt::Display for Story {
 }
 
 impl StoryEvent {
+    /// The index of its record.
+    pub(crate) const fn record(&self) -> Option<usize> {
+        self.line.checked_sub(2)
+    }
+
     pub(crate) fn time(&self) -> String {
         format!("{:.2} s", self.at_ms / 1000.0)
     }

@@ -5,7 +5,8 @@ mod plan;
 use maud::{Markup, html};
 
 use super::advice::advice;
-use super::{diagnostics, map};
+use super::stage::{self, still};
+use super::{diagnostics, header};
 use crate::experiments::rehearsal::{Otherwise, Plan, Rehearsal, Rehearsed, Runs};
 use crate::results::advice::Advice;
 
@@ -25,10 +26,10 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
     });
     let answer = rehearsal.answer();
     let body = html! {
-        header.page { h1 { "Rehearsal, " (date) } }
+        (header::plain(&format!("Rehearsal, {date}"), None))
         main {
             (diagnostics::headline(&answer))
-            (map::with_problem(&rehearsal.nodes, &answer))
+            (still::with_problem(&rehearsal.nodes, &answer))
             (diagnostics::problems(&answer))
             (failures(rehearsal, plan))
             (list("Limits", rehearsal.limits.iter().map(|it| it.words())))
@@ -45,7 +46,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         }
         footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) ". The drills are in the same folder." }
     };
-    super::page("Rehearsal", &[STYLE, map::STYLE].concat(), &body)
+    super::page("Rehearsal", &[STYLE, stage::STYLE].concat(), &body)
 }
 
 fn list(title: &str, items: impl Iterator<Item = String>) -> Markup {

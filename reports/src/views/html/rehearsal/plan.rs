@@ -10,7 +10,7 @@ pub(super) fn section(rehearsal: &Rehearsal, plan: &Plan) -> Markup {
     html! {
         h2 { "The plan" }
         @if let Some(promise) = rehearsal.promise() { p.promise { (promise) } }
-        (super::map::with_changes(&plan.nodes, &rehearsal.nodes))
+        (super::still::with_changes(&plan.nodes, &rehearsal.nodes))
         p.advice { (plan.cost) " " (HOW_TO_APPLY) " " (rehearsal.limits_of_plan(plan).join(" ")) }
         ol { @for (index, advice) in plan.changes.iter().enumerate() { li { (change(advice, plan.risks.get(index))) } } }
         p.note { "This applies the plan in the simulation: " code { (plan.command) } }

@@ -1,15 +1,21 @@
-// What the card of a node says: as the node sees itself, or as an observer sees it.
+// The card of a node: as the node sees itself, or as an observer sees it.
 
-import { counted } from "./dom.js";
+import { counted, element } from "./dom.js";
+
+/** A longer gauge is scaled down. */
+const MOST_BOXES = 20;
 
 /**
  * @typedef {object} Card
- * @property {string[]} classes
+ * @property {string} kind
  * @property {string} role
  * @property {string} detail
- * @property {string[]} notes The most important first.
+ * @property {Note[]} notes Their topics are classes of the card too.
  * @property {number | null} master
  */
+
+/** @type {(topic: string, words: string) => Note} */
+const plainNote = (topic, words) => ({ topic, words, done: 0, of: 0 });
 
 /**
  * @param {Moments} moments
@@ -19,74 +25,71 @@ import { counted } from "./dom.js";
  * @returns {Card}
  */
 export function cardOf(moments, moment, node, observer) {
-  const belief = moment.belief(observer ?? node, node);
-  if (belief.mark === "unknown" && observer !== null && observer !== node) {
-    return { classes: ["stranger"], role: "not in its table", detail: "", notes: [], master: null };
-  }
-  const isMaster = belief.master === null;
+  const { master, mark, epoch, slots } = moment.belief(observer ?? node, node);
+  /** @type {Card} */
   const card = {
-    classes: [isMaster ? (belief.slots ? "master" : "empty") : "replica"],
-    role: belief.master === null ? `master, epoch ${belief.epoch}` : `replica of ${moments.nodes[belief.master].name}`,
-    detail: belief.slots || (isMaster ? "no slots" : ""),
-    notes: /** @type {string[]} */ ([]),
-    master: belief.master,
+    kind: master === null ? (slots ? "master" : "empty") : "replica",
+    role: master === null ? `master, epoch ${epoch}` : `replica of ${moments.nodes[master] ?? "an unknown node"}`,
+    detail: slots || (master === null ? "no slots" : ""),
+    notes: [],
+    master,
   };
-  if (observer === null && moment.isCutOff[node]) {
-    card.classes.push("cut-off");
-    card.notes.push("cut off");
-  }
-  if (observer === null || observer === node) addOwnState(card, moment, node);
-  if (observer === null) addMarksOfOthers(card, moment, node);
-  else if (belief.mark === "failed" || belief.mark === "suspected") {
-    card.classes.push(belief.mark);
-    card.notes.push(belief.mark === "failed" ? "FAIL" : "PFAIL");
+  if (observer === null || observer === node) {
+    addOwnState(card, moments, moment, node);
+    card.notes.push(...moment.notes[node].filter(({ topic }) => observer === null || (topic !== "failed" && topic !== "suspected")));
+  } else if (mark === "unknown") {
+    return { kind: "stranger", role: "not in its table", detail: "", notes: [], master: null };
+  } else if (mark !== "none") {
+    card.notes.push(plainNote(mark, mark === "failed" ? "FAIL" : "PFAIL"));
   }
   return card;
 }
 
 /**
  * @param {Card} card
+ * @param {Moments} moments
  * @param {Moment} moment
  * @param {number} node
  */
-function addOwnState(card, moment, node) {
+function addOwnState(card, moments, moment, node) {
   const { process, isOk, isInSync } = moment.states[node];
-  if (process !== "running") {
-    card.classes.push(process);
-    card.notes.push(process);
-  }
+  if (process !== "running") card.notes.push(plainNote(process, process));
   if (process === "down") {
     card.role = `was ${card.role}`;
     return;
   }
-  if (card.master !== null) card.detail ||= isInSync ? "link up" : "link down";
+  if (card.master !== null && moment.notes[node].every(({ topic }) => topic !== "sync")) card.detail ||= isInSync ? "link up" : "link down";
+  if (moment.isCutOff[node]) card.notes.push(plainNote("cut-off", "reaches no majority"));
+  if (!isOk) card.notes.push(plainNote("refuses", "CLUSTERDOWN"));
   const needed = moment.candidates.get(node);
   if (needed !== undefined) {
-    const votes = moment.votes.filter((vote) => vote.candidate === node && vote.isGranted);
-    card.notes.push(`${votes.length} of ${counted(needed, "vote")}`);
+    const done = moment.votes.filter((vote) => vote.candidate === node && vote.isGranted).length;
+    card.notes.push({ topic: "candidate", words: `${counted(done, "vote")}, ${needed} needed`, done, of: needed });
   }
-  if (!isOk) {
-    card.classes.push("refuses");
-    card.notes.push("CLUSTERDOWN");
-  }
+  const vote = moment.votes.findLast(({ voter }) => voter === node);
+  if (vote) card.notes.push(plainNote("voter", `${vote.isGranted ? "voted for" : "refused"} ${moments.nodes[vote.candidate] ?? "an unknown node"}`));
 }
 
 /**
- * Nodes that are cut off suspect all others, so their marks show only in their own views.
+ * @param {HTMLElement} button
+ * @param {string} name
  * @param {Card} card
- * @param {Moment} moment
- * @param {number} node
  */
-function addMarksOfOthers(card, moment, node) {
-  const counts = (/** @type {number} */ other) => moment.states[other].process !== "down" && !moment.isCutOff[other];
-  const marks = moment.states.map((_, other) => (counts(other) ? moment.belief(other, node).mark : "none"));
-  const failed = marks.filter((mark) => mark === "failed").length;
-  const suspected = marks.filter((mark) => mark === "suspected").length;
-  if (failed) {
-    card.classes.push("failed");
-    card.notes.push(`FAIL on ${failed}`);
-  } else if (suspected) {
-    card.classes.push("suspected");
-    card.notes.push(`PFAIL on ${suspected}`);
-  }
+export function fillCard(button, name, { kind, role, detail, notes }) {
+  const words = [name, role, detail, ...notes.map((note) => note.words)].filter(Boolean).join("; ");
+  if (button.title === words) return;
+  button.className = ["node", kind, ...notes.map((note) => `is-${note.topic}`)].join(" ");
+  button.title = button.ariaLabel = words;
+  const ranges = detail.split(", ");
+  button.replaceChildren(
+    element("span", "head", element("b", "", name), " ", element("span", "role", role)),
+    element("span", "detail", ranges.length > 2 ? `${ranges[0]} and ${ranges.length - 1} more` : detail),
+    ...notes.map((note) => element("span", `sign of-${note.topic}`, note.words, note.of ? gauge(note) : "")),
+  );
+}
+
+/** @param {Note} note */
+function gauge({ done, of }) {
+  const length = Math.min(of, MOST_BOXES);
+  return element("span", "gauge", ...Array.from({ length }, (_, index) => element("i", (index + 1) * of <= done * length ? "done" : "")));
 }

@@ -42,3 +42,63 @@ export function shape(tag, attributes) {
 export function counted(count, noun) {
   return `${count} ${noun}${count === 1 ? "" : "s"}`;
 }
+
+/**
+ * @param {ParentNode} parent
+ * @param {string} selector
+ */
+export function findAll(parent, selector) {
+  return [...parent.querySelectorAll(selector)].filter((found) => found instanceof HTMLElement);
+}
+
+/**
+ * The `data-` attribute of what was clicked.
+ * @param {Event} event
+ * @param {string} name
+ */
+export function clickedData(event, name) {
+  return (event.target instanceof Element && event.target.closest(`[data-${name}]`)?.getAttribute(`data-${name}`)) || null;
+}
+
+/** @type {Map<string, string>} */
+const shownHtml = new Map();
+
+/**
+ * The same HTML again leaves the focus and the selection as they are.
+ * @param {string} id
+ * @param {string} html From redrill, which has escaped all names in it.
+ */
+export function showHtml(id, html) {
+  if (shownHtml.get(id) !== html) find(id, HTMLElement).innerHTML = html;
+  shownHtml.set(id, html);
+}
+
+/**
+ * The box around some elements, relative to another one.
+ * @param {Element[]} elements
+ * @param {Element} origin
+ */
+export function boxAround(elements, origin) {
+  const boxes = elements.map((one) => one.getBoundingClientRect());
+  const [left, top] = [Math.min(...boxes.map((box) => box.left)), Math.min(...boxes.map((box) => box.top))];
+  const [right, bottom] = [Math.max(...boxes.map((box) => box.right)), Math.max(...boxes.map((box) => box.bottom))];
+  const { x, y } = origin.getBoundingClientRect();
+  return new DOMRect(left - x, top - y, right - left, bottom - top);
+}
+
+/**
+ * @param {DOMRect} one
+ * @param {DOMRect} other
+ */
+export function overlap(one, other) {
+  return one.left < other.right && other.left < one.right && one.top < other.bottom && other.top < one.bottom;
+}
+
+/**
+ * @param {HTMLElement} box
+ * @param {number[]} pixels Left, top, width and height.
+ */
+export function place(box, ...pixels) {
+  pixels.forEach((length, index) => box.style.setProperty(["left", "top", "width", "height"][index], `${length}px`));
+  return box;
+}

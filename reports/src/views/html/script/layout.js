@@ -1,81 +1,49 @@
-// The boxes of the picture: zones, their hosts, and a card for each node. They stay where they are while the run plays.
+// Puts a card for each node into the grid that `stage/grid.rs` has drawn.
 
-import { element } from "./dom.js";
+import { element, find, findAll } from "./dom.js";
 
-/** With more nodes, a card has only a name, a colour and a mark. */
-const MOST_FULL_CARDS = 18;
-
-/**
- * @typedef {object} Layout
- * @property {HTMLElement[]} zones
- * @property {HTMLButtonElement[]} cards By node.
- * @property {{button: HTMLElement, members: Selected}[]} choices Everything that can be selected.
- * @property {boolean} isCompact
- */
-
-/**
- * @param {Moments} moments
- * @param {boolean} hasGroups Whether zones, hosts and clients can be selected.
- * @returns {Layout}
- */
-export function layOut(moments, hasGroups) {
-  /** @type {Layout["choices"]} */
-  const choices = [];
-  /** @type {(className: string, text: string, members: Selected) => HTMLElement} */
-  const group = (className, text, members) => {
-    const button = element(hasGroups ? "button" : "span", className, text);
-    if (hasGroups) choices.push({ button, members });
-    return button;
-  };
-  const cards = moments.nodes.map((_, node) => {
-    const button = element("button", "node");
-    choices.push({ button, members: { nodes: [node], clients: [] } });
-    return button;
-  });
-
-  const zones = moments.zones.flatMap((name, zone) => {
-    const nodes = indexesOf(moments.nodes, (node) => node.zone === zone);
-    const clients = indexesOf(moments.clients, (client) => client.zone === zone);
-    if (!nodes.length && !clients.length) return [];
-    const title = element("div", "title", group("group", `zone ${name}`, { nodes, clients }));
-    // Many clients would hide the nodes. Their zone still selects them.
-    for (const client of clients.length <= 4 ? clients : []) {
-      title.append(group("client", `client ${moments.clients[client].name}`, { nodes: [], clients: [client] }));
+export class Layout {
+  /** @param {Moments} moments */
+  constructor(moments) {
+    const grid = find("grid", HTMLElement);
+    grid.innerHTML = moments.grid;
+    this.columns = moments.columns;
+    this.heads = findAll(grid, ".heads .cell");
+    this.rows = findAll(grid, ".shard");
+    /** By node. */
+    this.cards = moments.nodes.map(() => element("button", "node"));
+    /**
+     * Everything that can be selected.
+     * @type {{button: HTMLElement, members: Selected}[]}
+     */
+    this.choices = this.cards.map((button, node) => ({ button, members: { nodes: [node], clients: [] } }));
+    for (const button of findAll(grid, "[data-nodes]")) {
+      this.choices.push({ button, members: { nodes: JSON.parse(button.dataset.nodes ?? ""), clients: JSON.parse(button.dataset.clients ?? "") } });
     }
-    const hosts = element("div", "hosts");
-    for (const [host, members] of byHost(moments, nodes)) {
-      const own = members.map((node) => cards[node]);
-      if (host === null) hosts.append(...own);
-      else hosts.append(element("div", "host", group("group", `host ${host}`, { nodes: members, clients: [] }), ...own));
-    }
-    const box = element("div", "zone", title, hosts);
-    // Masters come first, so with one column for each, their replicas are below them.
-    const masters = nodes.filter((node) => moments.first[node][0] < 0).length;
-    box.style.setProperty("--columns", String(Math.max(masters, Math.ceil(nodes.length / 3), 1)));
-    return [box];
-  });
-  return { zones, cards, choices, isCompact: cards.length > MOST_FULL_CARDS };
-}
-
-/**
- * @template T
- * @param {T[]} all
- * @param {(one: T) => boolean} isWanted
- */
-function indexesOf(all, isWanted) {
-  return all.flatMap((one, index) => (isWanted(one) ? [index] : []));
-}
-
-/**
- * @param {Moments} moments
- * @param {number[]} nodes
- */
-function byHost(moments, nodes) {
-  /** @type {Map<string | null, number[]>} */
-  const hosts = new Map();
-  for (const node of nodes) {
-    const { host } = moments.nodes[node];
-    hosts.set(host, [...(hosts.get(host) ?? []), node]);
   }
-  return hosts;
+
+  /** @param {number[]} rows By node. A replica is in the row of its master. */
+  seat(rows) {
+    this.cards.forEach((card, node) => {
+      const cell = this.rows[rows[node]].children[this.columns[node] + 1];
+      if (card.parentElement !== cell) cell.insertBefore(card, this.cards.slice(node).find((later) => later.parentElement === cell) ?? null);
+    });
+    this.rows.forEach((row, index) => (row.hidden = !rows.includes(index)));
+  }
+
+  /**
+   * The cards and the labels of some nodes and clients.
+   * @param {Selected} hosts
+   */
+  elementsOf(hosts) {
+    return this.choices.filter(({ button, members }) => !button.dataset.selector && contains(hosts, members)).map(({ button }) => button);
+  }
+}
+
+/**
+ * @param {Selected} whole
+ * @param {Selected} part
+ */
+export function contains(whole, part) {
+  return part.nodes.every((node) => whole.nodes.includes(node)) && part.clients.every((client) => whole.clients.includes(client));
 }

@@ -2,9 +2,10 @@
 
 import { find } from "./dom.js";
 import { RunView } from "./run.js";
+import { mountTheme } from "./theme.js";
 
 /** @type {RunData} */
 const embedded = JSON.parse(find("run", HTMLScriptElement).text);
-const [windowFrom, windowTo] = embedded.window;
-const firstElection = embedded.failovers.find(({ won }) => windowFrom <= won && won < windowTo - 1000);
-new RunView(embedded, Math.ceil((firstElection?.won ?? Math.max(embedded.origin, windowFrom)) / 1000) * 1000, {});
+mountTheme();
+const report = new RunView(embedded, {});
+report.player.go(embedded.opens ?? report.tellingTime() ?? embedded.origin);

@@ -1,4 +1,4 @@
-// Replays the changes of a run up to one time. It has no rule about clusters: `moments.rs` sends the answers.
+// Replays the changes of a run up to one time. It has no rule about clusters: the folder `stage` sends the answers.
 
 /** An election takes a few milliseconds. We show it for longer, so that it is visible while the run plays. */
 const ELECTION_SHOWN_US = 1_500_000;
@@ -38,8 +38,8 @@ function between(changes, from, to) {
  * @param {number} us
  */
 export function versionAt(moments, us) {
-  const { beliefs, states, links, cutOff, elections, votes } = moments;
-  const now = [beliefs, states, links, cutOff, elections, votes].map((changes) => countUntil(changes, Math.max(us, moments.began)));
+  const { beliefs, states, rows, notes, splits, cutOff, elections, votes } = moments;
+  const now = [beliefs, states, rows, notes, splits, cutOff, elections, votes].map((changes) => countUntil(changes, Math.max(us, moments.began)));
   const past = [elections, votes].map((changes) => countUntil(changes, us - ELECTION_SHOWN_US));
   return [...now, ...past].join();
 }
@@ -64,11 +64,15 @@ export function momentAt(moments, time) {
   const rows = new Map();
   for (const [, observer, peer, row] of between(moments.beliefs, -1, us)) rows.set(observer * count + peer, row);
 
-  /** @type {Map<number, [number, number]>} */
-  const cuts = new Map();
-  for (const [, from, to, isCut] of between(moments.links, -1, us)) {
-    if (isCut) cuts.set(from * count + to, [from, to]);
-    else cuts.delete(from * count + to);
+  /** @type {number[]} */
+  const seats = [];
+  for (const [, node, row] of between(moments.rows, -1, us)) seats[node] = row;
+
+  /** @type {Map<string, Note>[]} */
+  const notes = moments.nodes.map(() => new Map());
+  for (const [, node, topic, note] of between(moments.notes, -1, us)) {
+    if (note) notes[node]?.set(topic, { topic, ...note });
+    else notes[node]?.delete(topic);
   }
 
   const isCutOff = moments.nodes.map(() => false);
@@ -81,7 +85,9 @@ export function momentAt(moments, time) {
       const [master, mark, epoch, slots] = rows.get(observer * count + peer) ?? moments.first[peer];
       return { master: master < 0 ? null : master, mark: MARKS[mark], epoch, slots: moments.slots[slots] };
     },
-    cuts: [...cuts.values()],
+    split: between(moments.splits, -1, us).at(-1)?.[1] ?? null,
+    rows: seats,
+    notes: notes.map((own) => [...own.values()]),
     isCutOff,
     candidates: new Map(between(moments.elections, since, us).map(([, candidate, needed]) => [candidate, needed])),
     votes: between(moments.votes, since, us).map(([, voter, candidate, isGranted]) => ({ voter, candidate, isGranted })),

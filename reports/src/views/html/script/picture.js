@@ -1,18 +1,23 @@
 // The cluster at one moment. With one node selected, it is the cluster as that node believes it to be.
 
-import { cardOf } from "./card.js";
-import { element, find } from "./dom.js";
-import { layOut } from "./layout.js";
-import { drawLinks, linksOf } from "./links.js";
+import { cardOf, fillCard } from "./card.js";
+import { find, findAll } from "./dom.js";
+import { Layout, contains } from "./layout.js";
+import { drawLinks } from "./links.js";
 import { momentAt, versionAt } from "./moment.js";
+import { drawWalls } from "./walls.js";
 
 export class Picture {
   /** @type {Moments | null} */
   moments = null;
-  /** @type {import("./layout.js").Layout | null} */
+  /** @type {Layout | null} */
   layout = null;
   /** @type {Selected} */
   selected = { nodes: [], clients: [] };
+  /** @type {Moment | null} */
+  moment = null;
+  /** @type {Lane[]} */
+  #lanes = [];
   #us = 0;
   /** What is drawn. */
   #version = "";
@@ -22,7 +27,7 @@ export class Picture {
   #onObserver;
 
   /**
-   * @param {PictureHooks} hooks
+   * @param {RunHooks} hooks
    * @param {() => void} onObserver
    */
   constructor(hooks, onObserver) {
@@ -32,18 +37,20 @@ export class Picture {
     box.addEventListener("keydown", (event) => {
       if (event.key === "Escape") this.select({ nodes: [], clients: [] });
     });
+    box.addEventListener("click", (event) => {
+      if (event.target instanceof Element && event.target.matches(".cell, .label")) this.select({ nodes: [], clients: [] });
+    });
     new ResizeObserver(() => this.#drawAgain()).observe(box);
   }
 
-  /** @param {Moments | null} moments */
-  load(moments) {
+  /** @param {RunData} data */
+  load({ moments, lanes }) {
+    this.#lanes = lanes;
     this.moments = moments;
-    const places = JSON.stringify([moments?.zones, moments?.nodes, moments?.clients]);
+    const places = JSON.stringify([moments?.grid, moments?.nodes, moments?.columns]);
     if (places !== this.#places) {
       this.#places = places;
-      this.layout = moments && layOut(moments, Boolean(this.#hooks.onSelect));
-      find("zones", HTMLElement).replaceChildren(...(this.layout?.zones ?? []));
-      find("picture", HTMLElement).classList.toggle("compact", this.layout?.isCompact === true);
+      this.layout = moments && new Layout(moments);
       find("picture", HTMLElement).hidden = !moments;
       for (const { button, members } of this.layout?.choices ?? []) {
         button.addEventListener("click", (event) => this.#choose(members, event.shiftKey || event.ctrlKey || event.metaKey));
@@ -56,7 +63,16 @@ export class Picture {
   /** @param {number} us */
   showTime(us) {
     this.#us = us;
-    if (this.moments && versionAt(this.moments, us) !== this.#version) this.#drawAgain();
+    if (this.#versionNow() !== this.#version) this.#drawAgain();
+  }
+
+  #versionNow() {
+    return [this.moments && versionAt(this.moments, this.#us), ...this.#statuses().map((part) => part?.from)].join();
+  }
+
+  /** By row. */
+  #statuses() {
+    return this.#lanes.map(({ parts }) => parts.find(({ from, to }) => from <= this.#us && this.#us < to));
   }
 
   /** The node that is selected alone. */
@@ -73,7 +89,6 @@ export class Picture {
     }
     this.#drawAgain();
     this.#onObserver();
-    this.#hooks.onSelect?.(selected);
   }
 
   /**
@@ -82,7 +97,7 @@ export class Picture {
    */
   #choose(members, wantsMore) {
     const had = contains(this.selected, members);
-    if (!wantsMore || !this.#hooks.onSelect) {
+    if (!wantsMore || !this.#hooks.onPicture) {
       this.select(had && contains(members, this.selected) ? { nodes: [], clients: [] } : members);
       return;
     }
@@ -98,46 +113,24 @@ export class Picture {
       caption.textContent = "This cluster, or its history, is too large for a picture of each moment.";
       return;
     }
-    this.#version = versionAt(moments, this.#us);
-    const moment = momentAt(moments, this.#us);
+    this.#version = this.#versionNow();
+    const moment = (this.moment = momentAt(moments, this.#us));
     const chosen = this.observer();
     const observer = chosen !== null && moment.states[chosen].process !== "down" ? chosen : null;
-    const cards = moments.nodes.map(({ name }, node) => {
+    const cards = moments.nodes.map((name, node) => {
       const card = cardOf(moments, moment, node, observer);
       fillCard(layout.cards[node], name, card);
       return card;
     });
-    const masters = cards.map((card) => card.master);
-    drawLinks(find("links", SVGElement), linksOf(moment, masters, chosen), layout.cards);
+    layout.seat(moment.rows);
+    this.#statuses().forEach((part, row) => {
+      Object.assign(findAll(layout.rows[row], ".status")[0], { className: `status ${part?.look}`, textContent: part?.words ?? "" });
+    });
     caption.textContent = captionOf(moments, moment, chosen);
-    if (moments.nodes.some(({ host }) => host !== null)) caption.append(" Nodes are drawn on the hosts on which they began.");
+    drawLinks(moment, cards, layout.cards);
+    drawWalls(moment.split, layout);
+    this.#hooks.onPicture?.();
   }
-}
-
-/**
- * @param {Selected} whole
- * @param {Selected} part
- */
-export function contains(whole, part) {
-  return part.nodes.every((node) => whole.nodes.includes(node)) && part.clients.every((client) => whole.clients.includes(client));
-}
-
-/**
- * @param {HTMLElement} button
- * @param {string} name
- * @param {import("./card.js").Card} card
- */
-function fillCard(button, name, card) {
-  const words = [name, card.role, card.detail, ...card.notes].filter(Boolean).join("; ");
-  button.className = ["node", ...card.classes].join(" ");
-  if (button.title === words) return;
-  button.title = words;
-  button.setAttribute("aria-label", words);
-  button.replaceChildren(
-    element("span", "head", element("b", "", name), " ", element("span", "role", card.role)),
-    element("span", "detail", card.detail),
-    element("span", "notes", card.notes.join(", ")),
-  );
 }
 
 /**
@@ -146,9 +139,9 @@ function fillCard(button, name, card) {
  * @param {number | null} observer
  */
 function captionOf(moments, moment, observer) {
-  if (observer === null) return "Each node as it sees itself. Select one to see the cluster as it believes it to be.";
-  const { name } = moments.nodes[observer];
+  if (observer === null) return moment.split?.words ?? "Each node as it sees itself. Select one to see the cluster as it believes it to be.";
+  const name = moments.nodes[observer];
   const { process, epoch } = moment.states[observer];
   if (process === "down") return `${name} is down, so it believes nothing. Each node is shown as it sees itself.`;
-  return `The cluster as ${name} believes it to be. Its current epoch is ${epoch}.`;
+  return `The cluster as ${name} believes it to be. Its current epoch is ${epoch}. Escape shows all again.`;
 }

@@ -2,11 +2,13 @@
 
 import { find } from "./dom.js";
 
+/** Playing stops so long before the drill undoes its faults, where a command still meets them. */
+const BEFORE_END_US = 100_000;
+
 export class Player {
   #first = 0;
   #last = 0;
-  /** @type {number[]} */
-  #events = [];
+  #stop = 0;
   /** The frame that was asked for while it plays. */
   #frame = 0;
   #slider = find("time", HTMLInputElement);
@@ -16,8 +18,9 @@ export class Player {
   /**
    * @param {number} us
    * @param {(us: number) => void} onTime
+   * @param {() => number[]} events The times to which Next and Back go.
    */
-  constructor(us, onTime) {
+  constructor(us, onTime, events) {
     this.us = us;
     this.#onTime = onTime;
     this.#slider.addEventListener("input", () => this.go(this.#first + this.#slider.valueAsNumber * 1000));
@@ -30,23 +33,18 @@ export class Player {
     });
     this.#button.addEventListener("click", () => (this.#frame ? this.pause() : this.#play()));
     find("next", HTMLButtonElement).addEventListener("click", () => {
-      this.go(this.#events.find((event) => event > this.us) ?? this.#last);
+      this.go(events().find((event) => event > this.us) ?? Math.max(this.#stop, this.us));
     });
     find("previous", HTMLButtonElement).addEventListener("click", () => {
-      this.go(this.#events.findLast((event) => event < this.us) ?? this.#first);
+      this.go(events().findLast((event) => event < this.us) ?? this.#first);
     });
   }
 
-  /**
-   * @param {number} first
-   * @param {number} last
-   * @param {number[]} events The times of those that matter.
-   */
-  load(first, last, events) {
+  /** @param {RunData} data */
+  load({ origin: first, ended, run: [, last] }) {
     this.#first = first;
     this.#last = last;
-    // The time is a whole millisecond, at which the event has happened.
-    this.#events = events.map((us) => Math.ceil(us / 1000) * 1000).filter((us) => us >= first);
+    this.#stop = Math.floor((ended - BEFORE_END_US) / 1000) * 1000;
     this.#slider.max = String(Math.ceil((last - first) / 1000));
     this.#show(this.us);
   }
@@ -65,6 +63,7 @@ export class Player {
 
   #play() {
     if (this.us >= this.#last) this.#show(this.#first);
+    const end = this.us < this.#stop ? this.#stop : this.#last;
     let exactUs = this.us;
     let lastMs = performance.now();
     const nextFrame = () => {
@@ -72,8 +71,8 @@ export class Player {
       // A tab in the background gets no frames, and must not jump to the end when it returns.
       exactUs += Math.min(nowMs - lastMs, 200) * 1000 * Number(find("speed", HTMLSelectElement).value);
       lastMs = nowMs;
-      this.#show(exactUs);
-      if (exactUs >= this.#last) this.pause();
+      this.#show(Math.min(exactUs, end));
+      if (exactUs >= end) this.pause();
       else this.#frame = requestAnimationFrame(nextFrame);
     };
     this.#button.textContent = "Pause";

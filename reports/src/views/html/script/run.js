@@ -1,45 +1,69 @@
-// One run on a page: the picture of the cluster, the player and the timeline, all at the same time.
+// One run on a page: the picture of the cluster, its stories, the strip and the timeline, all at the same time.
 
 import { mountTimeline } from "../report.js";
 import { element, find } from "./dom.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
+import { Stories } from "./story.js";
+import { Strip } from "./strip.js";
 
-/** The picture shows so many of the last lines of a log. */
-const LINES_SHOWN = 3;
-
-/** @typedef {PictureHooks & Pick<TimelineHooks, "onDraw">} RunHooks */
+/** Of the lines within this time, the one that matters most is shown. */
+const TOGETHER_US = 3000;
 
 export class RunView {
   /** @type {Timeline} */
   #timeline;
-  /** @type {LogEvent | undefined} */
-  #lastLine;
+  #strip;
+  #stories = new Stories((us) => this.player.go(us));
 
   /**
    * @param {RunData} data
-   * @param {number} us The time that it shows first.
    * @param {RunHooks} hooks
    */
-  constructor(data, us, hooks) {
-    this.player = new Player(us, (now) => this.#showTime(now));
-    this.picture = new Picture(hooks, () => this.#showLines(true));
-    this.#timeline = mountTimeline(data, { onTime: (/** @type {number} */ chosen) => this.player.go(chosen), onDraw: hooks.onDraw });
-    this.#loadRest(data);
+  constructor(data, hooks) {
+    this.data = data;
+    /** @type {Player} */
+    this.player = new Player(data.origin, (us) => this.#showTime(us), () => this.#stops());
+    this.picture = new Picture(hooks, () => this.#showLine());
+    this.#strip = new Strip(data, hooks, (us, story) => {
+      if (story) {
+        hooks.onStory?.();
+        this.#stories.open(story);
+      }
+      this.player.go(us);
+    });
+    this.#timeline = mountTimeline(data, { onTime: (/** @type {number} */ chosen) => this.player.go(chosen) });
+    this.#loadRest();
   }
 
   /** @param {RunData} data */
   load(data) {
+    this.data = data;
     this.#timeline.load(data);
-    this.#loadRest(data);
+    this.#loadRest();
   }
 
-  /** @param {RunData} data */
-  #loadRest(data) {
-    const important = this.#timeline.events().filter((event) => event.important);
-    this.picture.load(data.moments);
-    this.player.load(data.moments?.began ?? data.run[0], data.run[1], important.map((event) => event.time));
-    this.#showLines(true);
+  /** A time at which one sees what is wrong: shortly before the longest outage ends, or else after the first fault. */
+  tellingTime() {
+    const { lanes, bars, origin, ended } = this.data;
+    const parts = lanes.flatMap((lane) => lane.parts).filter(({ look, from }) => (look === "down" || look === "losing") && from < ended);
+    const [longest] = parts.sort((one, other) => other.to - other.from - (one.to - one.from));
+    return longest ? longest.to - 2000 : bars.find(({ from }) => from >= origin)?.from;
+  }
+
+  #loadRest() {
+    this.#stories.origin = this.data.origin;
+    this.#strip.load(this.data);
+    this.picture.load(this.data);
+    this.player.load(this.data);
+  }
+
+  /** The events of the open story, and outside its time the important ones of the log. */
+  #stops() {
+    const told = this.#stories.times();
+    const logged = this.#timeline.events().flatMap(({ important, time }) => (important ? Math.ceil(time / 1000) * 1000 : []));
+    const others = logged.filter((us) => us < Math.min(...told) || us > Math.max(...told) + TOGETHER_US);
+    return [...told, ...others].sort((one, other) => one - other);
   }
 
   /** @param {number} us */
@@ -47,30 +71,19 @@ export class RunView {
     const now = this.#timeline.at(us);
     find("now", HTMLOutputElement).value = now;
     find("time", HTMLInputElement).setAttribute("aria-valuetext", now);
-    this.#timeline.showTime(us);
-    this.picture.showTime(us);
-    this.#showLines(false);
+    for (const part of [this.#timeline, this.#strip, this.#stories, this.picture]) part.showTime(us);
+    this.#showLine();
   }
 
-  /**
-   * The last lines of the selected node, or else the last important ones of all.
-   * @param {boolean} hasChanged
-   */
-  #showLines(hasChanged) {
+  /** The last line of the selected node, or else the last important one of all. */
+  #showLine() {
     const observer = this.picture.observer();
-    const began = this.picture.moments?.began ?? 0;
-    const isShown = (/** @type {LogEvent} */ event) =>
-      event.time >= began && event.time <= this.player.us && (observer === null ? event.important : event.node === observer);
-    const lines = this.#timeline.events().filter(isShown).slice(-LINES_SHOWN);
-    if (!hasChanged && lines.at(-1) === this.#lastLine) return;
-    this.#lastLine = lines.at(-1);
-    const rows = lines.map((event) => {
-      const name = this.picture.moments?.nodes[event.node]?.name ?? "";
-      const text = event.note ? `${event.text} (${event.note})` : event.text;
-      const row = element("li", "", element("span", "when", this.#timeline.at(event.time)), element("b", "", name), element("span", "log", text));
-      row.title = text;
-      return row;
+    const past = this.#timeline.events().filter(({ time, node, important }) => {
+      return time >= this.data.origin && time <= this.player.us && (observer === null ? important : node === observer);
     });
-    find("lines", HTMLElement).replaceChildren(...rows);
+    const [line] = past.filter(({ time }) => time > past[past.length - 1].time - TOGETHER_US).sort((one, other) => one.rank - other.rank);
+    const box = find("last-line", HTMLElement);
+    const words = line ? `${this.#timeline.at(line.time)} ${this.data.nodes[line.node]?.name ?? ""}: ${line.text}` : "";
+    if (box.title !== words) box.replaceChildren(element("span", "log", (box.title = words)));
   }
 }

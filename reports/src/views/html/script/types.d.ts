@@ -1,4 +1,4 @@
-// The data that `data.rs` and `moments.rs` write. Times are microseconds of the event log, and nodes are numbers.
+// The data that `data.rs` and the folder `stage` write. Times are microseconds of the event log, and nodes are numbers.
 
 /** The master (-1 for none), the mark, the config epoch, and an index into `Moments.slots`. */
 type BeliefRow = [master: number, mark: number, epoch: number, slots: number];
@@ -6,29 +6,76 @@ type BeliefRow = [master: number, mark: number, epoch: number, slots: number];
 interface Moments {
   /** When the cluster had formed. */
   began: number;
-  zones: string[];
-  nodes: { name: string; zone: number; host: string | null }[];
-  clients: { name: string; zone: number }[];
+  /** HTML, without the cards. */
+  grid: string;
+  /** By node. */
+  columns: number[];
+  rows: [time: number, node: number, row: number][];
+  /** Names. */
+  nodes: string[];
+  clients: string[];
   slots: string[];
   /** What each node believes about each peer, until `beliefs` says otherwise. */
   first: BeliefRow[];
   beliefs: [time: number, observer: number, peer: number, belief: BeliefRow][];
   states: [time: number, node: number, process: Process, isOk: boolean, isInSync: boolean, epoch: number][];
-  links: [time: number, from: number, to: number, isCut: boolean][];
+  notes: [time: number, node: number, topic: string, note: Omit<Note, "topic"> | null][];
+  splits: [time: number, split: Split | null][];
   cutOff: [time: number, node: number, isCutOff: boolean][];
   elections: [time: number, candidate: number, needed: number][];
   votes: [time: number, voter: number, candidate: number, isGranted: boolean][];
+}
+
+/** A line on a card. Its gauge has `of` boxes. */
+interface Note {
+  topic: string;
+  words: string;
+  done: number;
+  of: number;
+}
+
+interface Split {
+  label: string;
+  words: string;
+  /** The one with the most masters first. */
+  sides: Selected[];
+}
+
+interface Bar extends Selected {
+  from: number;
+  to: number;
+  words: string;
+  /** `null` for weather. */
+  step: number | null;
+}
+
+interface LanePart {
+  from: number;
+  to: number;
+  look: string;
+  words: string;
+  story: string | null;
+}
+
+interface Lane {
+  title: string;
+  parts: LanePart[];
+  losses: LanePart[];
 }
 
 type Process = "running" | "paused" | "down";
 
 /** The part of a run that the typed modules read. The timeline reads more. */
 interface RunData {
+  /** When the drill began, and when it ended. */
   origin: number;
+  ended: number;
+  opens: number | null;
+  bars: Bar[];
+  /** By row. */
+  lanes: Lane[];
   run: [number, number];
-  window: [number, number];
   nodes: { name: string }[];
-  failovers: { won: number }[];
   /** `null` if the cluster or its history is too large. */
   moments: Moments | null;
 }
@@ -38,27 +85,17 @@ interface LogEvent {
   /** -1 if it is about no node. */
   node: number;
   important: boolean;
+  /** The lowest matters most. */
+  rank: number;
   text: string;
   note: string;
 }
 
-/** Where the timeline has drawn the fault of a step, in pixels. */
-interface FaultBar {
-  step: number;
-  from: number;
-  to: number;
-  lasts: boolean;
-  words: string;
-  l: number;
-  t: number;
-  r: number;
-  b: number;
-}
-
-interface TimelineHooks {
-  /** The user has chosen a time. */
-  onTime(us: number): void;
-  onDraw?(bars: FaultBar[], usPerPixel: number): void;
+/** Where the strip has drawn a fault. */
+interface DrawnBar extends Bar {
+  box: DOMRect;
+  /** That of its label too. */
+  width: number;
 }
 
 interface Timeline {
@@ -88,8 +125,10 @@ interface NodeState {
 interface Moment {
   states: NodeState[];
   belief(observer: number, peer: number): Belief;
-  /** Sender and receiver. */
-  cuts: [number, number][];
+  split: Split | null;
+  /** By node. */
+  rows: number[];
+  notes: Note[][];
   /** By node: whether it cannot exchange messages with a quorum of the masters. */
   isCutOff: boolean[];
   /** The number of votes that each recent candidate needs. */
@@ -102,7 +141,10 @@ interface Selected {
   clients: number[];
 }
 
-interface PictureHooks {
-  /** With this, zones, hosts and clients can be selected too, and several things at once. */
-  onSelect?(selected: Selected): void;
+interface RunHooks {
+  /** The selection or the picture has changed. With this, several things can be selected at once. */
+  onPicture?(): void;
+  onStrip?(bars: DrawnBar[], usPerPixel: number): void;
+  /** An outage or a loss was clicked. */
+  onStory?(): void;
 }

@@ -1,20 +1,23 @@
-// The buttons that break what is selected, at the present time.
+// The buttons at the selection. They act at the present time.
 
-import { find } from "run/dom.js";
-import { contains } from "run/picture.js";
+import { boxAround, find, place } from "run/dom.js";
+import { contains } from "run/layout.js";
 
 /** The time moves on by this after a step, so that the picture shows its effect. */
 export const AFTER_STEP_US = 100_000;
 
-/** @type {Record<string, Fault>} */
-const FAULT_KEYS = { k: "kill", s: "stall", c: "cut" };
+/** @type {Record<string, string>} */
+const ACTION_KEYS = { k: "kill", s: "stall", c: "cut", h: "heal" };
+
+/** The form proposes to move so many. */
+const SLOTS_MOVED = 500;
 
 /**
  * @typedef {object} Bench
  * @property {import("./server.js").Server} server
  * @property {import("run/run.js").RunView} view
  * @property {() => number} atMs The present time in the drill.
- * @property {() => string[]} namedHosts
+ * @property {(step: number) => boolean} canResize
  */
 
 /** @param {Bench} bench */
@@ -22,46 +25,99 @@ export function mountActions(bench) {
   for (const fault of /** @type {const} */ (["kill", "stall", "cut", "start"])) {
     find(fault, HTMLButtonElement).addEventListener("click", () => cause(bench, fault));
   }
-  find("lasts", HTMLSelectElement).addEventListener("change", () => showTarget(bench));
-  find("picture", HTMLElement).addEventListener("keydown", (event) => {
-    const fault = FAULT_KEYS[event.key];
-    if (fault && !event.ctrlKey && !event.metaKey && !event.altKey) find(fault, HTMLButtonElement).click();
+  find("heal", HTMLButtonElement).addEventListener("click", () => act(bench, healing(bench)));
+  find("add-replica", HTMLButtonElement).addEventListener("click", () => {
+    act(bench, [{ kind: "add-replica", master: selectors(bench)[0], atMs: bench.atMs() }]);
   });
-  showTarget(bench);
+  find("move-slots", HTMLButtonElement).addEventListener("click", () => moveSlots(bench));
+  find("lasts", HTMLSelectElement).addEventListener("change", () => showActions(bench));
+  const picture = find("picture", HTMLElement);
+  picture.append(find("actions", HTMLElement));
+  picture.addEventListener("keydown", (event) => {
+    const button = ACTION_KEYS[event.key] && find(ACTION_KEYS[event.key], HTMLButtonElement);
+    if (button && button.offsetWidth && !event.ctrlKey && !event.metaKey && !event.altKey) button.click();
+  });
 }
 
 /** @param {Bench} bench */
-export function showTarget(bench) {
-  const { nodes } = bench.view.picture.selected;
-  const targets = selectors(bench);
-  const hint = "Select a node or a zone; Shift adds more. Or draw a box for a partition.";
-  find("target", HTMLElement).textContent = targets.length ? targets.join(", ") : hint;
-  find("target", HTMLElement).className = targets.length ? "chosen" : "note";
-  for (const id of ["kill", "start"]) find(id, HTMLButtonElement).disabled = !nodes.length;
-  find("stall", HTMLButtonElement).disabled = !nodes.length || lastsMs() === null;
-  find("cut", HTMLButtonElement).disabled = !targets.length;
+export function showActions(bench) {
+  const { selected, layout } = bench.view.picture;
+  const [picture, actions] = [find("picture", HTMLElement), find("actions", HTMLElement)];
+  const members = layout?.elementsOf(selected) ?? [];
+  actions.hidden = !members.length || picture.querySelector(".lasso") !== null;
+  if (actions.hidden) return;
+  const isMaster = masters(bench).some(({ node }) => node === bench.view.picture.observer());
+  for (const id of ["kill", "stall", "start"]) find(id, HTMLElement).hidden = !selected.nodes.length;
+  for (const id of ["add-replica", "move-slots"]) find(id, HTMLElement).hidden = !isMaster;
+  find("heal", HTMLElement).hidden = !healing(bench).length;
+  find("stall", HTMLButtonElement).disabled = lastsMs() === null;
+  // In a folded row, the buttons would cover other nodes.
+  const box = boxAround([members[0].closest(".folded .cell") ?? members[0]], picture);
+  const { offsetWidth: width, offsetHeight: height } = actions;
+  const left = Math.max(Math.min(box.left, picture.clientWidth - width), 0);
+  place(actions, left, box.bottom + 4 + height <= picture.clientHeight ? box.bottom + 4 : box.top - 4 - height);
 }
 
 /**
  * @param {Bench} bench
  * @param {Fault} fault
  */
-export async function cause(bench, fault) {
-  const { picture, player } = bench.view;
+export function cause(bench, fault) {
   const isOfNetwork = fault === "cut" || fault === "partition";
-  const clients = picture.moments?.clients.map((client) => client.name) ?? [];
-  const targets = selectors(bench).filter((target) => isOfNetwork || !clients.includes(target));
+  const targets = selectors(bench).filter((target) => isOfNetwork || !bench.view.data.moments?.clients.includes(target));
+  act(bench, [{ kind: "fault", fault, targets, atMs: bench.atMs(), lastsMs: lastsMs() }]);
+}
+
+/**
+ * @param {Bench} bench
+ * @param {Edit[]} edits
+ */
+async function act({ view: { picture, player }, server }, edits) {
   player.pause();
-  const worked = await bench.server.send({
-    request: "edit",
-    edit: { kind: "fault", fault, targets, atMs: bench.atMs(), lastsMs: lastsMs() },
-  });
-  if (!worked) return;
-  // The button is about to be disabled, and would drop the focus.
-  const hadFocus = document.activeElement instanceof HTMLButtonElement && document.activeElement.closest(".actions");
+  const worked = await Promise.all(edits.map((edit) => server.send({ request: "edit", edit })));
+  if (worked.includes(false)) return;
+  // The buttons are about to be hidden, and would drop the focus.
+  if (document.activeElement?.closest(".actions")) find("play", HTMLButtonElement).focus();
   picture.select({ nodes: [], clients: [] });
-  if (hadFocus) find("play", HTMLButtonElement).focus();
   player.go(player.us + AFTER_STEP_US);
+}
+
+/**
+ * The edits that end the present faults of the selection.
+ * @param {Bench} bench
+ * @returns {Edit[]}
+ */
+function healing({ view: { data, picture, player }, canResize }) {
+  const { nodes, clients } = picture.selected;
+  return data.bars.flatMap(({ step, from, to, ...hit }) => {
+    const isHit = hit.nodes.some((node) => nodes.includes(node)) || hit.clients.some((client) => clients.includes(client));
+    if (step === null || !canResize(step) || !isHit || player.us < from || player.us >= to) return [];
+    return [{ kind: "resize", step, lastsMs: Math.round((player.us - from) / 1000) }];
+  });
+}
+
+/**
+ * Those that run, as they see themselves.
+ * @param {Bench} bench
+ */
+function masters({ view: { picture: { moments, moment } } }) {
+  if (!moments || !moment) return [];
+  const all = moments.nodes.map((name, node) => ({ name, node, ...moment.belief(node, node) }));
+  return all.filter(({ node, master }) => master === null && moment.states[node].process === "running");
+}
+
+/** @param {Bench} bench */
+function moveSlots(bench) {
+  bench.view.player.pause();
+  const [dialog, slots, receiver] = [find("move", HTMLDialogElement), find("slots", HTMLInputElement), find("receiver", HTMLSelectElement)];
+  const [from] = selectors(bench);
+  const [first, last = first] = masters(bench).find(({ name }) => name === from)?.slots.split(",")[0].match(/\d+/g)?.map(Number) ?? [];
+  slots.value = first === undefined ? "" : `${first}-${Math.min(last, first + SLOTS_MOVED - 1)}`;
+  receiver.replaceChildren(...masters(bench).flatMap(({ name }) => (name === from ? [] : new Option(name))));
+  dialog.onsubmit = ({ submitter }) => {
+    if (submitter?.matches(".primary")) act(bench, [{ kind: "move-slots", slots: slots.value, from, to: receiver.value, atMs: bench.atMs() }]);
+  };
+  dialog.showModal();
 }
 
 function lastsMs() {
@@ -74,27 +130,16 @@ function lastsMs() {
  * @param {Bench} bench
  */
 function selectors(bench) {
-  const { moments, selected } = bench.view.picture;
-  if (!moments) return [];
-  /** @type {<T>(all: T[], isIn: (one: T) => boolean) => number[]} */
-  const within = (all, isIn) => all.flatMap((one, index) => (isIn(one) ? [index] : []));
-  const zones = moments.zones.map((name, zone) => ({
-    selector: `zone:${name}`,
-    nodes: within(moments.nodes, (node) => node.zone === zone),
-    clients: within(moments.clients, (client) => client.zone === zone),
-  }));
-  const hosts = [...new Set(bench.namedHosts())].map((name) => ({
-    selector: `host:${name}`,
-    nodes: within(moments.nodes, (node) => node.host === name),
-    clients: [],
-  }));
+  const { moments, selected, layout } = bench.view.picture;
+  if (!moments || !layout) return [];
   let { nodes, clients } = selected;
   const groups = [];
-  for (const group of [...zones, ...hosts]) {
-    if (group.nodes.length + group.clients.length < 2 || !contains({ nodes, clients }, group)) continue;
-    groups.push(group.selector);
-    nodes = nodes.filter((node) => !group.nodes.includes(node));
-    clients = clients.filter((client) => !group.clients.some((member) => member === client));
+  for (const { button, members } of layout.choices) {
+    const { selector } = button.dataset;
+    if (!selector || members.nodes.length + members.clients.length < 2 || !contains({ nodes, clients }, members)) continue;
+    groups.push(selector);
+    nodes = nodes.filter((node) => !members.nodes.includes(node));
+    clients = clients.filter((client) => !members.clients.includes(client));
   }
-  return [...groups, ...nodes.map((node) => moments.nodes[node].name), ...clients.map((client) => moments.clients[client].name)];
+  return [...groups, ...nodes.map((node) => moments.nodes[node]), ...clients.map((client) => moments.clients[client])];
 }

@@ -10,20 +10,24 @@ export class NodeConsole {
   /** How many commands the arrow keys have gone back. */
   #back = 0;
 
-  /** @param {import("./actions.js").Bench} bench */
-  constructor(bench) {
+  /**
+   * @param {import("./server.js").Server} server
+   * @param {() => import("./actions.js").Bench | null} currentBench A game has none, and its own time.
+   */
+  constructor(server, currentBench) {
     const line = find("line", HTMLInputElement);
     find("prompt", HTMLFormElement).addEventListener("submit", async (event) => {
       event.preventDefault();
       const command = line.value.trim();
       if (!command) return;
-      const { player } = bench.view;
-      player.pause();
+      const bench = currentBench();
+      const player = bench?.view.player;
+      player?.pause();
       line.value = "";
       this.#back = 0;
-      const worked = await bench.server.send({ request: "ask", node: find("asked", HTMLSelectElement).value, command, atMs: bench.atMs() });
+      const worked = await server.send({ request: "ask", node: find("asked", HTMLSelectElement).value, command, atMs: bench?.atMs() ?? 0 });
       if (!worked) line.value ||= command;
-      else if (this.#exchanges.at(-1)?.isStep) player.go(player.us + AFTER_STEP_US);
+      else if (this.#exchanges.at(-1)?.isStep) player?.go(player.us + AFTER_STEP_US);
     });
     line.addEventListener("keydown", (event) => {
       const direction = { ArrowUp: 1, ArrowDown: -1 }[event.key];
@@ -34,11 +38,11 @@ export class NodeConsole {
     });
   }
 
-  /** @param {string[]} names */
-  offer(names) {
+  /** @param {LabState["nodes"]} nodes */
+  offer(nodes) {
     const asked = find("asked", HTMLSelectElement);
-    if ([...asked.options].map((option) => option.value).join() === names.join()) return;
-    asked.replaceChildren(...names.map((name) => new Option(name, name)));
+    if ([...asked.options].map((option) => option.text).join() === nodes.map(({ label }) => label).join()) return;
+    asked.replaceChildren(...nodes.map(({ name, label }) => new Option(label, name)));
   }
 
   /** @param {Exchange[]} exchanges */
@@ -53,8 +57,8 @@ export class NodeConsole {
         "div",
         "exchange",
         element("div", "asked", element("span", "note", `${node} at ${atMs / 1000} s> `), command),
-        element("pre", isError ? "invalid" : "", reply.replaceAll("\r", "").trimEnd()),
-        isStep ? element("div", "note", "Added to the drill as a step.") : "",
+        element("pre", isError ? "invalid" : "", ...reply.replaceAll("\r", "").trimEnd().split(/^/m).map((line) => element("span", "", line))),
+        isStep ? element("div", "note no-game", "Added to the drill as a step.") : "",
       ),
     );
     transcript.replaceChildren(...rows);

@@ -1,7 +1,7 @@
 // The text of the drill, its mistakes, and the ways to keep it.
 
 import { element, find } from "run/dom.js";
-import { newGesture } from "./server.js";
+import { fetchOk, newGesture, notify } from "./server.js";
 
 /** Typing after a longer pause is undone by itself, ms. */
 const BURST_MS = 1000;
@@ -12,8 +12,9 @@ const MOST_NUMBERED = 5000;
 /**
  * @param {import("./server.js").Server} server
  * @param {Setup} setup
+ * @param {() => number} atMs
  */
-export function mountEditor(server, setup) {
+export function mountEditor(server, setup, atMs) {
   const text = find("text", HTMLTextAreaElement);
   let gesture = 0;
   let typedMs = -Infinity;
@@ -28,24 +29,35 @@ export function mountEditor(server, setup) {
   save.hidden = !setup.hasFile;
   save.addEventListener("click", () => server.send({ request: "save" }));
   find("download", HTMLButtonElement).addEventListener("click", () => {
-    const link = element("a", "");
-    link.href = URL.createObjectURL(new Blob([text.value], { type: "application/toml" }));
-    link.download = setup.fileName;
-    link.click();
-    setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+    download(setup.fileName, new Blob([text.value], { type: "application/toml" }));
     server.send({ request: "downloaded" });
   });
+  const share = async () => download(`${setup.fileName.replace(/\.toml$/, "")}.html`, await (await fetchOk(`share?at=${atMs()}`)).blob());
+  find("share", HTMLButtonElement).addEventListener("click", () => share().catch(notify));
 }
 
 /**
- * @param {LabState} state
- * @param {Setup} setup
+ * @param {string} name
+ * @param {Blob} content
  */
-export function showEditor(state, setup) {
+function download(name, content) {
+  const link = element("a", "");
+  link.href = URL.createObjectURL(content);
+  link.download = name;
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}
+
+/**
+ * @param {DrillState} state
+ * @param {boolean} isNew Another drill shows its start.
+ */
+export function showEditor(state, isNew) {
   const text = find("text", HTMLTextAreaElement);
   if (text.value !== state.text) replaceText(text, state.text);
   text.ariaInvalid = String(!state.isValid);
-  find("file", HTMLElement).textContent = state.isSaved ? setup.fileName : `${setup.fileName}, not saved`;
+  if (isNew) text.scrollTop = 0;
+  find("backup", HTMLElement).textContent = state.backup;
   find("command", HTMLElement).textContent = state.command;
 
   const list = find("mistakes", HTMLElement);

@@ -1,24 +1,24 @@
-// Handles on the faults of the timeline: drag a fault or its end, or use the arrow keys.
+// Handles on the faults of the strip: drag a fault or its end, or use the arrow keys.
 
-import { element, find } from "run/dom.js";
+import { element, find, place } from "run/dom.js";
 import { newGesture } from "./server.js";
 
 /** A drag changes times in steps of this, and an arrow key by ten times as much. */
 const GRID_MS = 100;
 
-/** Pixels. A command has no length, so its handle covers the start of its label. */
+/** Pixels. A command has no length, so its handle covers its label. */
 const LEAST_WIDTH = 14;
-const COMMAND_WIDTH = 120;
 
 export class Handles {
   /**
-   * By step. They stay while the timeline is drawn again, and so do the focus and a drag.
-   * @type {Map<number, {bar: FaultBar, whole: HTMLElement, end: HTMLElement}>}
+   * By step. They stay while the strip is drawn again, and so do the focus and a drag.
+   * @type {Map<number, {bar: DrawnBar, whole: HTMLElement, end: HTMLElement}>}
    */
   #steps = new Map();
-  /** @type {LabState["handles"]} */
+  /** @type {DrillState["handles"]} */
   allowed = [];
   #usPerPixel = 1;
+  #isHeld = false;
   #server;
 
   /** @param {import("./server.js").Server} server */
@@ -27,39 +27,40 @@ export class Handles {
   }
 
   /**
-   * @param {FaultBar[]} bars
+   * @param {DrawnBar[]} bars
    * @param {number} usPerPixel
    */
   draw(bars, usPerPixel) {
     this.#usPerPixel = usPerPixel;
-    const chart = find("chart", HTMLElement);
-    const top = find("main", SVGElement).getBoundingClientRect().top - chart.getBoundingClientRect().top - chart.clientTop;
     const shown = new Set();
-    for (const bar of bars.filter(({ step }) => this.allowed[step])) {
+    for (const bar of bars) {
+      const { step, box } = bar;
       // A step for pods can cause several faults. The first one has its handles.
-      if (shown.has(bar.step)) continue;
-      shown.add(bar.step);
-      const handle = this.#steps.get(bar.step) ?? this.#create(bar);
+      if (step === null || !this.allowed[step] || shown.has(step)) continue;
+      shown.add(step);
+      const handle = this.#steps.get(step) ?? this.#create(step, bar);
       handle.bar = bar;
-      const width = Math.max(bar.r - bar.l, this.allowed[bar.step].canResize ? LEAST_WIDTH : COMMAND_WIDTH);
-      place(handle.whole, bar.l, top + bar.t, width, bar.b - bar.t);
-      place(handle.end, bar.l + width - LEAST_WIDTH / 2, top + bar.t, LEAST_WIDTH, bar.b - bar.t);
-      handle.whole.title = `Step ${bar.step + 1}: ${bar.words}. Drag it, or use the arrow keys. Delete removes it.`;
-      handle.end.title = `The end of step ${bar.step + 1}. Drag it, or use the arrow keys.`;
-      handle.end.hidden = !this.allowed[bar.step].canResize;
+      const width = Math.max(this.allowed[step].canResize ? box.width : bar.width, LEAST_WIDTH);
+      place(handle.whole, box.x, box.y, width, box.height);
+      place(handle.end, box.x + width - LEAST_WIDTH / 2, box.y, LEAST_WIDTH, box.height);
+      handle.whole.title = `Step ${step + 1}: ${bar.words}. Drag it, or use the arrow keys. Delete removes it.`;
+      handle.end.title = `The end of step ${step + 1}. Drag it, or use the arrow keys.`;
+      handle.end.hidden = !this.allowed[step].canResize;
     }
     for (const [step, { whole, end }] of this.#steps) {
-      if (shown.has(step) || chart.classList.contains("held")) continue;
-      if (document.activeElement === whole || document.activeElement === end) find("main", SVGElement).focus({ preventScroll: true });
+      if (shown.has(step) || this.#isHeld) continue;
+      if (document.activeElement === whole || document.activeElement === end) find("time", HTMLElement).focus({ preventScroll: true });
       whole.remove();
       end.remove();
       this.#steps.delete(step);
     }
   }
 
-  /** @param {FaultBar} bar */
-  #create(bar) {
-    const { step } = bar;
+  /**
+   * @param {number} step
+   * @param {DrawnBar} bar
+   */
+  #create(step, bar) {
     const handle = { bar, whole: element("button", "handle"), end: element("button", "handle end") };
     /** @type {() => (byMs: number) => Edit} */
     const move = () => (byMs) => ({ kind: "move", step, byMs });
@@ -70,7 +71,7 @@ export class Handles {
     };
     this.#listen(handle.whole, step, move);
     this.#listen(handle.end, step, resize);
-    find("main", SVGElement).before(handle.whole, handle.end);
+    find("faults", HTMLElement).append(handle.whole, handle.end);
     this.#steps.set(step, handle);
     return handle;
   }
@@ -108,7 +109,7 @@ export class Handles {
    * @param {(byMs: number) => Edit} edit
    */
   #drag(button, start, edit) {
-    const [chart, gesture, usPerPixel] = [find("chart", HTMLElement), newGesture(), this.#usPerPixel];
+    const [gesture, usPerPixel] = [newGesture(), this.#usPerPixel];
     const listening = new AbortController();
     let sentMs = 0;
     const move = (/** @type {PointerEvent} */ now) => {
@@ -119,9 +120,9 @@ export class Handles {
     };
     const end = () => {
       listening.abort();
-      chart.classList.remove("held");
+      this.#isHeld = false;
     };
-    chart.classList.add("held");
+    this.#isHeld = true;
     button.setPointerCapture(start.pointerId);
     button.addEventListener("pointermove", move, { signal: listening.signal });
     button.addEventListener("lostpointercapture", end, { signal: listening.signal });
@@ -131,12 +132,4 @@ export class Handles {
 /** @param {number} ms */
 function onGrid(ms) {
   return Math.round(ms / GRID_MS) * GRID_MS;
-}
-
-/**
- * @param {HTMLElement} box
- * @param {number[]} pixels Left, top, width and height.
- */
-function place(box, ...pixels) {
-  [box.style.left, box.style.top, box.style.width, box.style.height] = pixels.map((length) => `${length}px`);
 }

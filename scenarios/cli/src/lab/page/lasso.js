@@ -1,7 +1,7 @@
 // A box that is drawn around nodes and clients separates them from the rest.
 
-import { element, find } from "run/dom.js";
-import { cause } from "./actions.js";
+import { element, find, place } from "run/dom.js";
+import { cause, showActions } from "./actions.js";
 
 /** A shorter drag is a click, pixels. */
 const LEAST_DRAG = 12;
@@ -11,12 +11,13 @@ export function mountLasso(bench) {
   const picture = find("picture", HTMLElement);
   picture.addEventListener("pointerdown", (start) => {
     // A finger scrolls the page.
-    if (start.button !== 0 || start.pointerType === "touch") return;
+    if (start.button !== 0 || start.pointerType === "touch" || (start.target instanceof Element && start.target.closest(".actions"))) return;
     const box = element("div", "lasso");
     const listening = new AbortController();
     const stop = () => {
       listening.abort();
       box.remove();
+      showActions(bench);
     };
     const move = (/** @type {PointerEvent} */ now) => {
       const area = new DOMRect(start.clientX, start.clientY, now.clientX - start.clientX, now.clientY - start.clientY);
@@ -24,11 +25,7 @@ export function mountLasso(bench) {
       // The click at the end then goes to the picture, and not to a node.
       picture.setPointerCapture(now.pointerId);
       const origin = picture.getBoundingClientRect();
-      box.style.left = `${area.left - origin.left}px`;
-      box.style.top = `${area.top - origin.top}px`;
-      box.style.width = `${Math.abs(area.width)}px`;
-      box.style.height = `${Math.abs(area.height)}px`;
-      picture.append(box);
+      picture.append(place(box, area.left - origin.left, area.top - origin.top, Math.abs(area.width), Math.abs(area.height)));
       bench.view.picture.select(enclosed(bench, area));
     };
     const end = () => {

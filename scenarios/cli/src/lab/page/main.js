@@ -1,70 +1,108 @@
 // Starts the lab, and shows each new state of it.
 
-import { find } from "run/dom.js";
+import { clickedData, find, showHtml } from "run/dom.js";
 import { RunView } from "run/run.js";
-import { mountActions, showTarget } from "./actions.js";
+import { mountTheme } from "run/theme.js";
+import { mountActions, showActions } from "./actions.js";
 import { NodeConsole } from "./console.js";
 import { mountEditor, showEditor } from "./editor.js";
+import { GameDay } from "./game.js";
 import { Handles } from "./handles.js";
 import { mountLasso } from "./lasso.js";
 import { mountSeeds, showSeeds } from "./seeds.js";
 import { Server, fetchJson, notify } from "./server.js";
 import { mountSettings, showSettings } from "./settings.js";
+import { mountTabs, showTab } from "./tabs.js";
 
-/** The time at which a new page starts: the clients have written something by then. */
-const FIRST_MS = 5000;
+/** The time at which a drill without faults opens: the clients have written something by then. */
+const FIRST_US = 5_000_000;
 
 class LabPage {
   server = new Server((state) => this.#show(state));
   #handles = new Handles(this.server);
+  #console = new NodeConsole(this.server, () => this.#bench);
+  #game = new GameDay(this.server, () => this.#atMs());
   /** @type {LabState | null} */
   #state = null;
-  /** @type {{bench: import("./actions.js").Bench, console: NodeConsole} | null} */
-  #mounted = null;
-  /** @type {RunPicture | null} */
+  /** @type {import("./actions.js").Bench | null} */
+  #bench = null;
+  /** @type {{shown: string, headline: string} | null} */
   #picture = null;
-  /**
-   * The `shown` of the picture.
-   * @type {string | null}
-   */
-  #shown = null;
   #isLoading = false;
+  /** Whether the next picture is of another drill, so that the present time means nothing for it. */
+  #isNew = false;
+  /** @type {number | null} */
+  #observer = null;
   #setup;
 
   /** @param {Setup} setup */
   constructor(setup) {
     this.#setup = setup;
+    mountTheme();
+    mountTabs();
     mountSettings(this.server, setup);
-    mountEditor(this.server, setup);
+    mountEditor(this.server, setup, () => this.#atMs());
     mountSeeds(this.server);
     find("suggest", HTMLButtonElement).addEventListener("click", () => this.server.send({ request: "repair" }));
+    find("library", HTMLElement).addEventListener("change", () => {
+      this.#isNew = true;
+      showTab("tab-why");
+    });
+    find("remedies", HTMLElement).addEventListener("click", async (event) => {
+      const remedy = clickedData(event, "remedy");
+      if (remedy && (await this.server.send({ request: "try", remedy: Number(remedy) }))) showTab("tab-seeds");
+    });
+  }
+
+  #atMs() {
+    const view = this.#bench?.view;
+    return view ? Math.max(Math.round((view.player.us - view.data.origin) / 1000), 0) : 0;
   }
 
   /** @param {LabState} state */
   #show(state) {
     this.#state = state;
-    this.#handles.allowed = state.handles;
-    // Otherwise the controls would jump back to what the user has just changed.
-    if (!this.server.isBehind()) {
-      showSettings(state);
-      showEditor(state, this.#setup);
-    }
-    showSeeds(state, this.#setup);
-    this.#mounted?.console.show(state.console);
-    const progress = find("progress", HTMLProgressElement);
-    progress.hidden = !state.progress;
-    progress.value = state.progress ?? 0;
+    this.#game.show(state);
+    this.#console.offer(state.nodes);
+    this.#console.show(state.console);
+    if (state.drill) this.#showDrill(state.drill, state.nodes.length);
+    else this.#isNew = true;
     if (state.failure) notify(`This drill cannot run: ${state.failure}`);
-    if (state.shown !== this.#shown && !this.#isLoading) this.#load(state.shown).catch(notify);
-    document.body.ariaBusy = String(this.server.isBehind() || this.#isLoading || state.progress !== null);
+    const isRunning = state.drill ? state.drill.progress !== null : !state.game?.observed;
+    document.body.ariaBusy = String(this.server.isBehind() || this.#isLoading || isRunning);
   }
 
-  /** @param {string | null} shown */
+  /**
+   * @param {DrillState} drill
+   * @param {number} nodes
+   */
+  #showDrill(drill, nodes) {
+    this.#handles.allowed = drill.handles;
+    // Otherwise the controls would jump back to what the user has just changed.
+    if (!this.server.isBehind()) {
+      showSettings(drill, this.#setup, nodes);
+      showEditor(drill, this.#isNew);
+    }
+    showSeeds(drill, this.#setup);
+    showHtml("headline", drill.current.top ?? this.#picture?.headline ?? "");
+    showHtml("remedies", drill.remedies ?? "");
+    find("searching", HTMLElement).textContent = drill.remedies ? "" : (drill.remediesFailure ?? "Trying changes…");
+    find("about", HTMLElement).hidden = !drill.question;
+    for (const id of /** @type {const} */ (["question", "comment"])) find(id, HTMLElement).textContent = drill[id];
+    const progress = find("progress", HTMLProgressElement);
+    progress.hidden = !drill.progress;
+    progress.value = drill.progress ?? 0;
+    if (drill.shown && drill.shown !== this.#picture?.shown && !this.#isLoading) this.#load(drill.shown).catch(notify);
+  }
+
+  /** @param {string} shown */
   async #load(shown) {
     this.#isLoading = true;
     try {
-      this.#showPicture(await fetchJson("picture"));
-      this.#shown = shown;
+      /** @type {RunPicture} */
+      const picture = await fetchJson("picture");
+      this.#showPicture(picture);
+      this.#picture = { shown, headline: picture.texts.headline };
     } finally {
       this.#isLoading = false;
     }
@@ -72,48 +110,44 @@ class LabPage {
   }
 
   /** @param {RunPicture} picture */
-  #showPicture(picture) {
+  #showPicture({ texts, data }) {
     // Another seed forms its cluster at another time, so we keep the time of the drill.
-    const atMs = this.#mounted?.bench.atMs() ?? Number(sessionStorage.getItem(location.pathname) ?? FIRST_MS);
-    const hasMoved = picture.data.origin !== this.#picture?.data.origin;
-    this.#picture = picture;
-    for (const id of /** @type {const} */ (["answers", "explanations", "repair", "legend"])) find(id, HTMLElement).innerHTML = picture.texts[id];
-    find("suggest", HTMLButtonElement).hidden = !picture.texts.canRepair;
-    document.body.dataset.traceHash = picture.texts.traceHash;
-    if (this.#mounted) this.#mounted.bench.view.load(picture.data);
-    else this.#mounted = this.#mount(picture.data, picture.data.origin + atMs * 1000);
-    if (hasMoved) this.#mounted.bench.view.player.go(picture.data.origin + atMs * 1000);
-    this.#mounted.console.offer(picture.data.nodes.map((node) => node.name));
+    const keptMs = this.#bench ? this.#atMs() : sessionStorage.getItem(location.pathname);
+    const hasMoved = data.origin !== this.#bench?.view.data.origin;
+    for (const id of /** @type {const} */ (["answers", "why", "repair", "legend"])) showHtml(id, texts[id]);
+    find("suggest", HTMLButtonElement).hidden = !texts.canRepair;
+    document.body.dataset.traceHash = texts.traceHash;
+    this.#bench?.view.load(data);
+    const { view } = (this.#bench ??= this.#mount(data));
+    const telling = view.tellingTime();
+    find("hint", HTMLElement).hidden = telling !== undefined;
+    find("help", HTMLElement).hidden = telling === undefined;
+    if (this.#isNew || keptMs === null) view.player.go(telling ?? data.origin + FIRST_US);
+    else if (hasMoved) view.player.go(data.origin + Number(keptMs) * 1000);
+    this.#isNew = false;
   }
 
-  /**
-   * @param {RunData} data
-   * @param {number} us
-   */
-  #mount(data, us) {
-    const view = new RunView(data, us, {
-      onDraw: (bars, usPerPixel) => this.#handles.draw(bars, usPerPixel),
-      onSelect: () => this.#onSelect(),
+  /** @param {RunData} data */
+  #mount(data) {
+    const view = new RunView(data, {
+      onStrip: (bars, usPerPixel) => this.#handles.draw(bars, usPerPixel),
+      onPicture: () => this.#onPicture(),
+      onStory: () => showTab("tab-why"),
     });
     /** @type {import("./actions.js").Bench} */
-    const bench = {
-      server: this.server,
-      view,
-      atMs: () => Math.max(Math.round((view.player.us - (this.#picture?.data.origin ?? 0)) / 1000), 0),
-      namedHosts: () => this.#picture?.texts.namedHosts ?? [],
-    };
+    const bench = { server: this.server, view, atMs: () => this.#atMs(), canResize: (step) => this.#handles.allowed[step]?.canResize };
     addEventListener("pagehide", () => sessionStorage.setItem(location.pathname, String(bench.atMs())));
     mountActions(bench);
     mountLasso(bench);
-    return { bench, console: new NodeConsole(bench) };
+    return bench;
   }
 
-  #onSelect() {
-    if (!this.#mounted) return;
-    const { bench } = this.#mounted;
-    showTarget(bench);
-    const observer = bench.view.picture.observer();
-    if (observer !== null) find("asked", HTMLSelectElement).selectedIndex = observer;
+  #onPicture() {
+    if (!this.#bench) return;
+    showActions(this.#bench);
+    const observer = this.#bench.view.picture.observer();
+    if (observer !== null && observer !== this.#observer) find("asked", HTMLSelectElement).selectedIndex = observer;
+    this.#observer = observer;
   }
 }
 

@@ -10,27 +10,25 @@ export function mountSeeds(server) {
   for (const request of /** @type {const} */ (["pin", "unpin"])) {
     find(request, HTMLButtonElement).addEventListener("click", () => server.send({ request }));
   }
-  for (const id of ["points", "answers"]) {
+  for (const id of ["points", "headline"]) {
     find(id, HTMLElement).addEventListener("click", (event) => {
       const { seed, pinned } = event.target instanceof HTMLElement ? event.target.dataset : {};
-      if (seed) server.send({ request: "show", seed: Number(seed), pinned: pinned === "true" });
+      if (seed) server.send({ request: "show", seed, pinned: pinned === "true" });
     });
   }
 }
 
 /**
- * @param {LabState} state
+ * @param {DrillState} state
  * @param {Setup} setup
  */
 export function showSeeds(state, setup) {
   const { current, pinned } = state;
-  const headline = document.querySelector("#answers .answer");
-  if (headline && current.top && headline.outerHTML !== current.top) headline.outerHTML = current.top;
   const points = find("points", HTMLElement);
   const version = [current.id, current.points.length, pinned?.id, pinned?.points.length, state.seed].join();
   if (points.dataset.version === version) return;
   points.dataset.version = version;
-  find("seeds-done", HTMLElement).textContent = `${current.points.length} of ${setup.seeds} runs`;
+  find("seeds-done", HTMLElement).textContent = `${current.points.length} of ${Math.max(setup.seeds, current.points.length)} runs`;
   find("unpin", HTMLButtonElement).hidden = !pinned;
 
   const focused = points.contains(document.activeElement) ? document.activeElement?.id : undefined;
@@ -41,7 +39,7 @@ export function showSeeds(state, setup) {
 }
 
 /**
- * @param {LabState} state
+ * @param {DrillState} state
  * @param {Setup["plotted"][number]} measure
  * @param {number} index
  */
@@ -75,9 +73,8 @@ function plot({ current, pinned, seed }, measure, index) {
  * @param {string} name
  * @param {Variant} variant
  */
-function describe(name, { nodeTimeout, persistence, engine, passes, headline, answers }) {
-  const stored = [...find("persistence", HTMLSelectElement).options].find((option) => option.value === persistence);
-  const settings = `: node-timeout ${nodeTimeout} ms, persistence ${stored?.text}, ${engine}`;
+function describe(name, { difference, passes, headline, answers }) {
+  const settings = difference ? `: ${difference}` : "";
   const rows = (answers ?? []).map(([question, answer]) => element("li", "", element("span", "note", question), " ", answer));
   const verdict = headline ? element("p", passes ? "valid" : "invalid", `These runs ${passes ? "pass" : "do not pass"}: ${headline}`) : "";
   return element("div", "variant", name && element("p", "", element("b", "", name), settings), verdict, element("ul", "", ...rows));

@@ -6,13 +6,16 @@ import { find } from "run/dom.js";
  * @param {string} path
  * @param {RequestInit} [options]
  */
-export async function fetchJson(path, options) {
+export async function fetchOk(path, options) {
   const response = await fetch(path, options).catch(() => {
-    throw new Error("the lab does not answer. If you have stopped it, it has printed where your last edits are");
+    throw new Error("the lab does not answer. If you have stopped it, your last edits are in the folder redrill-out");
   });
   if (!response.ok) throw new Error(await response.text());
-  return response.json();
+  return response;
 }
+
+/** @type {(path: string, options?: RequestInit) => Promise<any>} */
+export const fetchJson = async (path, options) => (await fetchOk(path, options)).json();
 
 /** @param {unknown} problem Nothing hides the notice. */
 export function notify(problem) {

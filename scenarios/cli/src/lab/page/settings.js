@@ -1,12 +1,16 @@
 // The bar at the top: the library, three settings, undo and redo.
 
-import { find } from "run/dom.js";
+import { counted, find, findAll } from "run/dom.js";
 
 /**
  * @param {import("./server.js").Server} server
  * @param {Setup} setup
  */
 export function mountSettings(server, setup) {
+  for (const menu of findAll(document, ".menu")) {
+    addEventListener("pointerdown", (event) => event.composedPath().includes(menu) || menu.removeAttribute("open"));
+    menu.addEventListener("keydown", (event) => event.key === "Escape" && menu.removeAttribute("open"));
+  }
   const library = find("library", HTMLSelectElement);
   library.hidden = !setup.library.length;
   library.append(...setup.library.map(({ name, question }) => new Option(`${name}: ${question}`, name)));
@@ -42,8 +46,14 @@ export function mountSettings(server, setup) {
   });
 }
 
-/** @param {LabState} state */
-export function showSettings(state) {
+/**
+ * @param {DrillState} state
+ * @param {Setup} setup
+ * @param {number} nodes
+ */
+export function showSettings(state, { fileName }, nodes) {
+  const facts = [state.isSaved ? fileName : `${fileName}, not saved`, counted(nodes, "node"), state.current.engine, `node-timeout ${state.current.nodeTimeout / 1000} s`];
+  find("cluster", HTMLElement).textContent = facts.join(" · ");
   const timeout = find("node-timeout", HTMLInputElement);
   // While the user types a number, other changes of the state must not replace it.
   if (document.activeElement !== timeout) timeout.valueAsNumber = state.current.nodeTimeout;

@@ -12,6 +12,38 @@ interface Setup {
 
 interface LabState {
   version: number;
+  /** The label has the first address, as replies show it. */
+  nodes: { name: string; label: string }[];
+  console: Exchange[];
+  failure: string | null;
+  /** One of these two is `null`. */
+  game: GameState | null;
+  drill: DrillState | null;
+}
+
+interface GameState {
+  number: number;
+  nowMs: number;
+  endMs: number;
+  /** `null` while the drill runs again. */
+  observed: Observed | null;
+}
+
+interface Observed {
+  seconds: [ok: number, failed: number][];
+  /** HTML. */
+  errors: string;
+  log: string;
+}
+
+interface DrillState {
+  question: string | null;
+  comment: string | null;
+  backup: string | null;
+  /** These two are HTML. */
+  debrief: string | null;
+  remedies: string | null;
+  remediesFailure: string | null;
   text: string;
   mistakes: Mistake[];
   isValid: boolean;
@@ -19,17 +51,15 @@ interface LabState {
   canUndo: boolean;
   canRedo: boolean;
   command: string;
-  seed: number;
+  seed: string;
   /** By step. */
   handles: { canMove: boolean; canResize: boolean }[];
   /** Changes with the picture. */
   shown: string | null;
   /** `null` unless the run for the picture goes on. */
   progress: number | null;
-  failure: string | null;
   current: Variant;
   pinned: Variant | null;
-  console: Exchange[];
 }
 
 interface Mistake {
@@ -41,6 +71,8 @@ interface Mistake {
 
 interface Variant {
   id: number;
+  /** Its keys that the other variant does not have. */
+  difference: string | null;
   nodeTimeout: number;
   persistence: string;
   engine: string;
@@ -51,7 +83,7 @@ interface Variant {
   headline: string | null;
   answers: [question: string, answer: string][] | null;
   /** Each has a value for each of `Setup.plotted`, unless that is unknown. */
-  points: { seed: number; values: ({ value: number; words: string } | null)[] }[];
+  points: { seed: string; values: ({ value: number; words: string } | null)[] }[];
 }
 
 interface Exchange {
@@ -64,8 +96,8 @@ interface Exchange {
 }
 
 interface RunPicture {
-  /** The first four are HTML, in which the server has escaped all names. */
-  texts: { answers: string; explanations: string; repair: string; legend: string; canRepair: boolean; traceHash: string; namedHosts: string[] };
+  /** The first five are HTML, in which the server has escaped all names. */
+  texts: { headline: string; answers: string; why: string; repair: string; legend: string; canRepair: boolean; traceHash: string };
   data: RunData;
 }
 
@@ -73,6 +105,8 @@ type Fault = "kill" | "stall" | "cut" | "partition" | "start";
 
 type Edit =
   | { kind: "fault"; fault: Fault; targets: string[]; atMs: number; lastsMs: number | null }
+  | { kind: "add-replica"; master: string; atMs: number }
+  | { kind: "move-slots"; slots: string; from: string; to: string; atMs: number }
   | { kind: "move"; step: number; byMs: number }
   | { kind: "resize"; step: number; lastsMs: number }
   | { kind: "remove"; step: number }
@@ -80,10 +114,19 @@ type Edit =
   | { kind: "persistence"; persistence: string }
   | { kind: "engine"; engine: string };
 
+type GameMove =
+  | { move: "begin"; number: number }
+  | { move: "advance"; byMs: number }
+  | { move: "start" | "stop"; node: string }
+  | { move: "retry"; atMs: number }
+  | { move: "finish" | "leave" };
+
 type LabRequest =
+  | ({ request: "game" } & GameMove)
+  | { request: "try"; remedy: number }
   | { request: "edit"; edit: Edit; gesture?: number }
   | { request: "text"; text: string; gesture: number }
   | { request: "library"; name: string }
-  | { request: "show"; seed: number; pinned: boolean }
+  | { request: "show"; seed: string; pinned: boolean }
   | { request: "ask"; node: string; command: string; atMs: number }
   | { request: "undo" | "redo" | "repair" | "pin" | "unpin" | "save" | "downloaded" };

@@ -3,14 +3,11 @@
 //! The checkers' model already follows each node's table. We compare a node's table with its last one after each of its
 //! records, so that a page gets only the changes.
 
-use std::collections::BTreeSet;
-
 use indexmap::IndexSet;
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::checkers::cluster_model::{NodeModel, Process};
-use redrill_sim::contact::BusContact;
-use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Record, Trace};
+use redrill_sim::trace::{Event, NodeNumber, Phase, Record, Trace};
 use serde::Serialize;
 
 use crate::drawing::model::{Model, Problem};
@@ -31,25 +28,16 @@ type State = (&'static str, bool, bool, u64);
 #[derive(Default, Serialize)]
 pub(super) struct Moments {
     began: u64,
-    zones: Vec<String>,
-    nodes: Vec<Place>,
-    clients: Vec<Place>,
+    nodes: Vec<String>,
+    clients: Vec<String>,
     slots: Vec<String>,
     first: Vec<Belief>,
     beliefs: Vec<(u64, NodeNumber, NodeNumber, Belief)>,
     states: Vec<(u64, NodeNumber, &'static str, bool, bool, u64)>,
-    links: Vec<(u64, NodeNumber, NodeNumber, bool)>,
     #[serde(rename = "cutOff")]
     cut_off: Vec<(u64, NodeNumber, bool)>,
     elections: Vec<(u64, NodeNumber, u16)>,
     votes: Vec<(u64, NodeNumber, NodeNumber, bool)>,
-}
-
-#[derive(Serialize)]
-struct Place {
-    name: String,
-    zone: usize,
-    host: Option<String>,
 }
 
 /// Follows the model from the start of the drill on.
@@ -71,60 +59,41 @@ impl Moments {
         if header.nodes.len() > MOST_NODES {
             return None;
         }
-        let (mut model, mut contact) = (ClusterModel::new(header), BusContact::new(header));
-        let (mut collector, mut links) = (None, Vec::new());
+        let mut model = ClusterModel::new(header);
+        let mut collector = None;
         let about_cluster = |record: &&Record| record.event.data().is_none();
         for record in trace.records.iter().filter(about_cluster) {
             model.apply(record);
-            if let Some(change) = contact.change(record) {
-                for (pairs, is_cut) in [(&change.lost, true), (&change.regained, false)] {
-                    links.extend(
-                        pairs
-                            .iter()
-                            .map(|&(from, to)| (record.at_us, from, to, is_cut)),
-                    );
-                }
-            }
             if record.event.begins(Phase::Disturb) {
                 collector = Some(Collector::new(&model, record.at_us));
             } else if let Some(collector) = &mut collector {
                 collector.note(record, &model);
-                if collector.moments.beliefs.len() + links.len() > MOST_CHANGES {
+                if collector.moments.beliefs.len() > MOST_CHANGES {
                     return None;
                 }
             }
         }
         let collector = collector?;
         Some(Self {
-            links,
             cut_off: cut_off(timeline),
             slots: collector.slots.into_iter().collect(),
             ..collector.moments
         })
-    }
-
-    /// The event log has only the addresses of the nodes, and not the names of their hosts.
-    pub(super) fn name_hosts(&mut self, hosts: &[Option<String>]) {
-        for (node, host) in self.nodes.iter_mut().zip(hosts) {
-            node.host = host.clone().or(node.host.take());
-        }
     }
 }
 
 impl Collector {
     fn new(model: &ClusterModel<'_>, began_us: u64) -> Self {
         let header = model.header();
-        let clients = header.clients.iter().map(|client| Place {
-            name: client.name.clone(),
-            zone: client.zone,
-            host: None,
-        });
         let mut collector = Self {
             moments: Moments {
                 began: began_us,
-                zones: header.zones.clone(),
-                nodes: places(header),
-                clients: clients.collect(),
+                nodes: header.nodes.iter().map(|node| node.name.clone()).collect(),
+                clients: header
+                    .clients
+                    .iter()
+                    .map(|client| client.name.clone())
+                    .collect(),
                 ..Moments::default()
             },
             slots: IndexSet::default(),
@@ -250,21 +219,6 @@ fn announced_epoch(model: &ClusterModel<'_>, node: &NodeModel) -> u64 {
     master
         .map_or(0, |master| master.config_epoch)
         .max(node.config_epoch)
-}
-
-/// An address shows a host only if some nodes share it, and others do not.
-fn places(header: &Header) -> Vec<Place> {
-    let hosts: Vec<&str> = (header.nodes.iter())
-        .map(|node| node.address.rsplit_once(':').map_or("", |(host, _)| host))
-        .collect();
-    let different = BTreeSet::from_iter(&hosts).len();
-    let shows_hosts = 1 < different && different < hosts.len();
-    let places = header.nodes.iter().zip(&hosts).map(|(node, host)| Place {
-        name: node.name.clone(),
-        zone: node.zone,
-        host: shows_hosts.then(|| (*host).to_owned()),
-    });
-    places.collect()
 }
 
 #[cfg(test)]

@@ -1,0 +1,48 @@
+//! The end of a game day: the same failure and seed, answered in several ways.
+
+use maud::html;
+
+use super::sections::{Column, table};
+use crate::experiments::remedies::Harm;
+use crate::results::summary::RunSummary;
+
+#[derive(Debug)]
+pub struct Attempt {
+    pub title: String,
+    /// What was done.
+    pub commands: Vec<String>,
+    pub cautions: Vec<String>,
+    /// Or why there is none.
+    pub run: Result<RunSummary, &'static str>,
+}
+
+/// HTML.
+#[must_use]
+pub fn debrief(title: &str, attempts: &[Attempt]) -> String {
+    let cell = |harm: Harm, run| {
+        let value = harm.of(run);
+        if value.at_least && value.value == 0.0 {
+            "unknown".to_owned()
+        } else {
+            harm.words(value)
+        }
+    };
+    let rows = html! {
+        @for attempt in attempts {
+            tr {
+                th scope="row" { (attempt.title) @for command in &attempt.commands { code { (command) } } }
+                @match &attempt.run {
+                    Ok(run) => { td.number { (cell(Harm::OutageMs, run)) } td.number { (cell(Harm::LostWrites, run)) } }
+                    Err(why) => { td colspan="2" { (why) } }
+                }
+            }
+            @if !attempt.cautions.is_empty() { tr { td.note colspan="3" { (attempt.cautions.join(" ")) } } }
+        }
+    };
+    let columns = [
+        Column::Words("Answer"),
+        Column::Number("Longest outage"),
+        Column::Number("Lost writes"),
+    ];
+    html! { h2 { (title) } (table(&columns, &rows)) }.into_string()
+}

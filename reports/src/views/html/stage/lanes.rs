@@ -1,0 +1,271 @@
+//! The strip below the picture: the faults, and for each row when its shards took writes.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use redrill_sim::trace::{FaultKind, FaultSource, NodeNumber, Trace};
+use serde::Serialize;
+
+use super::seats::Seats;
+use crate::drawing::model::Model;
+use crate::history::{Cause, History, Outage, Span, State};
+use crate::results::measures::{Measures, Story, StoryEventKind};
+use crate::text::counted;
+use crate::views::html::stories::key;
+
+/// Of more, a lane has the longest. The others would be thinner than a pixel.
+const MOST_OUTAGES: usize = 600;
+
+#[derive(Serialize)]
+pub(super) struct Bar {
+    from: u64,
+    to: u64,
+    words: String,
+    step: Option<u16>,
+    nodes: Vec<NodeNumber>,
+    clients: Vec<u16>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Lane {
+    title: String,
+    parts: Vec<Part>,
+    losses: Vec<Part>,
+}
+
+#[derive(Serialize)]
+struct Part {
+    from: u64,
+    to: u64,
+    look: Look,
+    words: String,
+    story: Option<String>,
+}
+
+/// The worst last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum Look {
+    Served,
+    /// Only because of another shard.
+    Stopped,
+    Losing,
+    Down,
+    Loss,
+}
+
+/// Writes that were lost together.
+pub(super) struct Loss<'a> {
+    /// The index of the record with which they were gone.
+    pub(super) record: usize,
+    /// It had acknowledged them.
+    pub(super) node: NodeNumber,
+    pub(super) story: &'a Story,
+}
+
+pub(super) fn losses<'a>(
+    trace: &'a Trace,
+    measures: &'a Measures,
+) -> impl Iterator<Item = Loss<'a>> {
+    measures.stories().iter().filter_map(|story| {
+        let end = story
+            .events
+            .iter()
+            .find(|event| event.kind == StoryEventKind::Loss)?;
+        let node = trace
+            .header
+            .nodes
+            .iter()
+            .position(|node| end.nodes.contains(&node.name))? as NodeNumber;
+        Some(Loss {
+            record: end.record().filter(|index| *index < trace.records.len())?,
+            node,
+            story,
+        })
+    })
+}
+
+/// A crash without an end lasts while its nodes are down.
+pub(super) fn bars(history: &History<'_>, model: &Model) -> Vec<Bar> {
+    let bars = model.faults.iter().map(|fault| {
+        let dead = fault
+            .nodes
+            .iter()
+            .filter(|_| matches!(fault.kind, FaultKind::Crash(_)) && !fault.lasts);
+        let back_us = dead.filter_map(|node| {
+            Some(
+                history
+                    .nodes
+                    .absence_at(*node, fault.span.from_us)?
+                    .span
+                    .to_us,
+            )
+        });
+        Bar {
+            from: fault.span.from_us,
+            to: back_us
+                .fold(fault.span.to_us, u64::max)
+                .min(model.run.to_us),
+            words: fault.label(),
+            step: if let FaultSource::Step(step) = fault.source {
+                Some(step)
+            } else {
+                None
+            },
+            nodes: fault.nodes.clone(),
+            clients: fault.clients.clone(),
+        }
+    });
+    bars.collect()
+}
+
+/// By row. Nodes without a shard have a lane only if they got slots, and these had an outage.
+pub(super) fn all(history: &History<'_>, seats: &Seats<'_>, measures: &Measures) -> Vec<Lane> {
+    let lanes = seats
+        .grid
+        .rows
+        .iter()
+        .enumerate()
+        .filter_map(|(index, row)| {
+            let is_own = |node: NodeNumber| seats.row_of.get(usize::from(node)) == Some(&index);
+            let mut outages: Vec<_> = history
+                .outages
+                .iter()
+                .filter(|outage| is_own(outage.shard))
+                .collect();
+            outages.sort_by_key(|outage| Reverse(outage.span.length_us()));
+            outages.truncate(MOST_OUTAGES);
+            let losses = losses(history.trace, measures)
+                .filter(|loss| is_own(loss.node))
+                .map(|loss| {
+                    let at_us = history.trace.records[loss.record].at_us;
+                    let words = format!("{} lost", counted(loss.story.lost_writes, "write"));
+                    Part {
+                        from: at_us,
+                        to: at_us,
+                        look: Look::Loss,
+                        words,
+                        story: Some(key(loss.story)),
+                    }
+                });
+            let has_slots = index < seats.shown.len() || row.is_folded || !outages.is_empty();
+            has_slots.then(|| Lane {
+                title: row.title.clone(),
+                parts: parts(history, measures, &outages, row.is_folded),
+                losses: losses.collect(),
+            })
+        });
+    lanes.collect()
+}
+
+/// Without gaps or overlaps, for the time of the load.
+fn parts(
+    history: &History<'_>,
+    measures: &Measures,
+    outages: &[&Outage],
+    is_folded: bool,
+) -> Vec<Part> {
+    let spans = outages.iter().flat_map(|outage| {
+        outage
+            .stretches
+            .iter()
+            .map(|stretch| stretch.span)
+            .chain([outage.span])
+    });
+    let all = spans.chain([Span::new(
+        history.times.formed_us,
+        history.times.load_end_us(),
+    )]);
+    let borders: BTreeSet<u64> = all.flat_map(|span| [span.from_us, span.to_us]).collect();
+    let mut parts: Vec<Part> = Vec::new();
+    for (&from, &to) in borders.iter().zip(borders.iter().skip(1)) {
+        let span = Span::new(from, to);
+        let present = outages
+            .iter()
+            .filter(|outage| outage.span.overlaps(span))
+            .map(|outage| (look(outage, span), *outage));
+        let mut part = Part {
+            from,
+            to,
+            look: Look::Served,
+            words: "takes writes".to_owned(),
+            story: None,
+        };
+        if let Some(((look, words), outage)) = present.clone().max_by_key(|((look, _), _)| *look) {
+            let alike = present
+                .filter(|((other, _), _)| *other == look)
+                .map(|(_, outage)| outage);
+            let slots: usize = alike
+                .clone()
+                .flat_map(|outage| &outage.slots)
+                .map(|range| range.count())
+                .sum();
+            part.look = look;
+            part.story = story_of(history, measures, outage).map(key);
+            part.words = if is_folded {
+                format!(
+                    "{} of them: {words}",
+                    alike
+                        .map(|outage| outage.shard)
+                        .collect::<BTreeSet<_>>()
+                        .len()
+                )
+            } else if slots < history.slots.count_of_shard(outage.shard, from) {
+                format!("{}: {words}", counted(slots as u64, "slot"))
+            } else {
+                words.to_owned()
+            };
+        }
+        match parts.last_mut() {
+            Some(last) if (&last.words, &last.story) == (&part.words, &part.story) => last.to = to,
+            Some(_) | None => parts.push(part),
+        }
+    }
+    parts
+}
+
+fn story_of<'m>(
+    history: &History<'_>,
+    measures: &'m Measures,
+    outage: &Outage,
+) -> Option<&'m Story> {
+    let (shard, from_ms) = (
+        history.model.name(outage.shard),
+        history.times.drill_ms(outage.span.from_us),
+    );
+    let index = measures
+        .outages
+        .iter()
+        .position(|measured| measured.from_ms == from_ms && measured.shard == shard)?;
+    measures
+        .stories()
+        .iter()
+        .find(|story| story.outages.contains(&index))
+}
+
+/// After the drill, an outage has no causes.
+fn look(outage: &Outage, span: Span) -> (Look, &'static str) {
+    let state = outage
+        .stretches
+        .iter()
+        .rfind(|stretch| stretch.span.overlaps(span))
+        .map(|stretch| stretch.state);
+    let cause = match state {
+        Some(State::Down(cause)) => cause,
+        Some(State::Losing) => return (Look::Losing, "writes will be lost"),
+        Some(State::Serving) | None => return (Look::Down, "down"),
+    };
+    match cause {
+        Cause::NoQuorum => (Look::Stopped, "stopped, no quorum"),
+        Cause::NoCoverage => (Look::Stopped, "stopped, other slots are down"),
+        Cause::Dead => (Look::Down, "master is down"),
+        Cause::Stalled(_) => (Look::Down, "master is paused"),
+        Cause::Unreachable | Cause::CutOff => (Look::Down, "master is cut off"),
+        Cause::Rejoining => (Look::Down, "master is not ready"),
+        Cause::OutOfMemory => (Look::Down, "out of memory"),
+        Cause::DiskFailed => (Look::Down, "cannot save"),
+        Cause::TooFewReplicas => (Look::Down, "too few replicas"),
+        Cause::WritesPaused => (Look::Down, "writes are paused"),
+        Cause::NoOwner => (Look::Down, "no master"),
+    }
+}

@@ -1,0 +1,177 @@
+//! The acknowledged writes that only one node has.
+//!
+//! The log does not say when a replica applies a write. So a write joins the pile if no replica runs, is in sync and reaches its
+//! master, and leaves it when one does again. Only the ledger knows better: a write that never arrived stays until it is lost.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use redrill_node::Fact;
+use redrill_sim::checkers::{ClusterModel, LossCause, StepWrites};
+use redrill_sim::trace::{Event, Evidence, NodeNumber, Outcome};
+
+use super::lanes::losses;
+use super::network::Network;
+use super::notes::{Note, Notes, Topic};
+use crate::text::counted;
+use crate::views::html::RunReport;
+
+const WRITES_PER_BLOCK: u64 = 5;
+const MOST_BLOCKS: u64 = 20;
+
+#[derive(Default)]
+struct Pile {
+    kept: u64,
+    never_replicated: u64,
+    lost_otherwise: u64,
+    /// Those that are gone already.
+    gone: u64,
+}
+
+/// The keys of its first three fields are indexes of records.
+pub(super) struct Piles {
+    lost: BTreeMap<usize, LossCause>,
+    of_steps: BTreeSet<usize>,
+    /// The node that had acknowledged them, and their number.
+    losses: BTreeMap<usize, Vec<(NodeNumber, u64)>>,
+    /// The masters from which a replica receives writes.
+    replicated: BTreeSet<NodeNumber>,
+    piles: BTreeMap<NodeNumber, Pile>,
+}
+
+impl Piles {
+    pub(super) fn new(run: &RunReport<'_>) -> Self {
+        let mut piles = Self {
+            lost: run
+                .findings
+                .ledger
+                .lost
+                .iter()
+                .filter_map(|write| Some((*write.evidence.first()?, write.cause)))
+                .collect(),
+            of_steps: StepWrites::of(run.trace)
+                .checked
+                .iter()
+                .map(|(index, _)| *index)
+                .collect(),
+            losses: BTreeMap::new(),
+            replicated: BTreeSet::new(),
+            piles: BTreeMap::new(),
+        };
+        for loss in losses(run.trace, run.measures) {
+            piles
+                .losses
+                .entry(loss.record)
+                .or_default()
+                .push((loss.node, loss.story.lost_writes));
+        }
+        piles
+    }
+
+    pub(super) fn observe(
+        &mut self,
+        model: &ClusterModel<'_>,
+        network: &Network,
+        index: usize,
+        event: &Event,
+        notes: &mut Notes,
+    ) {
+        if let Some(node) = self.acknowledging_node(index, event) {
+            if !self.replicated.contains(&node) && model.header().has(Evidence::Replication) {
+                let pile = self.piles.entry(node).or_default();
+                match self.lost.get(&index) {
+                    None => pile.kept += 1,
+                    Some(LossCause::NotReplicated | LossCause::Superseded | LossCause::Forced) => {
+                        pile.never_replicated += 1
+                    }
+                    Some(_) => pile.lost_otherwise += 1,
+                }
+                pile.show(node, notes);
+            }
+        } else if changes_replication(event) {
+            self.update(model, network, notes);
+        }
+        for (node, count) in self.losses.remove(&index).unwrap_or_default() {
+            let pile = self.piles.entry(node).or_default();
+            *pile = Pile {
+                kept: pile.kept,
+                gone: pile.gone + count,
+                ..Pile::default()
+            };
+            pile.show(node, notes);
+            notes.set(
+                node,
+                Topic::Lost,
+                Some(Note::plain(format!(
+                    "has lost {}",
+                    counted(pile.gone, "write")
+                ))),
+            );
+        }
+    }
+
+    fn acknowledging_node(&self, index: usize, event: &Event) -> Option<NodeNumber> {
+        if let Event::Operator { node, .. } = event {
+            return self.of_steps.contains(&index).then_some(*node);
+        }
+        let Event::Operation(operation) = event else {
+            return None;
+        };
+        operation
+            .node
+            .filter(|_| operation.write.is_some() && operation.outcome == Outcome::Ok)
+    }
+
+    fn update(&mut self, model: &ClusterModel<'_>, network: &Network, notes: &mut Notes) {
+        let receiving = model
+            .nodes()
+            .filter(|(node, now)| now.master_link_up && model.connectivity.is_running(*node));
+        self.replicated = receiving
+            .filter_map(|(node, now)| {
+                now.replica_of
+                    .filter(|master| network.reaches(node, *master))
+            })
+            .collect();
+        for (node, pile) in &mut self.piles {
+            let is_replica = model
+                .node(*node)
+                .is_some_and(|now| now.replica_of.is_some());
+            if is_replica || self.replicated.contains(node) && model.connectivity.is_running(*node)
+            {
+                pile.kept = 0;
+                pile.lost_otherwise = 0;
+                pile.show(*node, notes);
+            }
+        }
+    }
+}
+
+impl Pile {
+    fn show(&self, node: NodeNumber, notes: &mut Notes) {
+        let count = self.kept + self.never_replicated + self.lost_otherwise;
+        let blocks = count.div_ceil(WRITES_PER_BLOCK).min(MOST_BLOCKS) as usize;
+        let note = (count > 0).then(|| {
+            Note::gauge(
+                format!("{} only here", counted(count, "write")),
+                blocks,
+                blocks,
+            )
+        });
+        notes.set(node, Topic::Writes, note);
+    }
+}
+
+const fn changes_replication(event: &Event) -> bool {
+    let Event::Node { fact, .. } = event else {
+        return matches!(
+            event,
+            Event::Process { .. } | Event::Contact(_) | Event::Phase { .. }
+        );
+    };
+    matches!(
+        fact,
+        Fact::Role { .. }
+            | Fact::MasterLinkLost
+            | Fact::FullResyncDone { .. }
+            | Fact::PartialResyncDone { .. }
+    )
+}

@@ -1,0 +1,176 @@
+//! The failures of game days. A number and a cluster decide everything, so a teammate gets the same one.
+
+use redrill::Drill;
+use redrill::sim::scenario::Cluster;
+use redrill::sim::succession::quorum;
+use toml::{Table, Value};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// In its steps, `MASTER` and `REPLICAS` are one shard, and `MOST` is a majority of the masters. `OTHERS` lacks only `MASTER`.
+struct Kind {
+    title: &'static str,
+    /// A step that looks harmless until the fault.
+    trap: Option<&'static str>,
+    fault: &'static str,
+    /// In tenths of the node-timeout.
+    lasts: Option<u32>,
+    /// What many operators would do: its title and its step. Only a run says whether it is right.
+    reflex: [&'static str; 2],
+}
+
+const KINDS: [Kind; 8] = [
+    Kind {
+        title: "The host of a master is gone",
+        trap: None,
+        fault: "crash = MASTER\nhow = 'power-off'\nreturns = 'never'",
+        lasts: None,
+        reflex: ["Restarting its replicas", "restart = REPLICAS"],
+    },
+    Kind {
+        title: "A master pauses",
+        trap: None,
+        fault: "stall = MASTER\nhow = 'sigstop'",
+        lasts: Some(8),
+        reflex: ["Restarting it", "restart = MASTER"],
+    },
+    Kind {
+        title: "Most masters are killed",
+        trap: None,
+        fault: "crash = MOST",
+        lasts: None,
+        reflex: ["Starting them", "restart = MOST"],
+    },
+    Kind {
+        title: "A master is killed while its replicas are down",
+        trap: Some("crash = REPLICAS"),
+        fault: "crash = MASTER",
+        lasts: None,
+        reflex: ["Starting the master", "restart = MASTER"],
+    },
+    Kind {
+        title: "A master is killed, and its replicas may not take over",
+        trap: Some("run = 'CONFIG SET cluster-replica-no-failover yes'\non = REPLICAS"),
+        fault: "crash = MASTER",
+        lasts: None,
+        reflex: ["Starting the master", "restart = MASTER"],
+    },
+    Kind {
+        title: "A master gets too low a maxmemory",
+        trap: None,
+        fault: "run = 'CONFIG SET maxmemory 1'\non = MASTER",
+        lasts: None,
+        reflex: [
+            "Removing the limit",
+            "run = 'CONFIG SET maxmemory 0'\non = MASTER",
+        ],
+    },
+    Kind {
+        title: "A master with min-replicas-to-write loses its replicas",
+        trap: Some("run = 'CONFIG SET min-replicas-to-write 1'\non = MASTER"),
+        fault: "crash = REPLICAS",
+        lasts: None,
+        reflex: ["Starting them", "restart = REPLICAS"],
+    },
+    Kind {
+        title: "A master is cut off from the other nodes",
+        trap: None,
+        fault: "partition = [MASTER, OTHERS]",
+        lasts: Some(40),
+        reflex: ["Restarting it", "restart = MASTER"],
+    },
+];
+
+/// They say what happens to a cluster, and not what it is.
+const DROPPED_KEYS: [&str; 7] = [
+    "name", "question", "step", "weather", "expect", "sweep", "exam",
+];
+
+#[derive(Clone)]
+pub(super) struct Exercise {
+    pub(super) title: &'static str,
+    pub(super) text: String,
+    pub(super) duration_ms: u32,
+    /// When the other answers act. An ordinary failover is over by then.
+    pub(super) reacts_ms: u32,
+    pub(super) reflex_title: &'static str,
+    pub(super) text_with_reflex: String,
+}
+
+impl Exercise {
+    /// The numbers 1 to 8 have all kinds, and so have 9 to 16, and so on.
+    pub(super) fn draw(drill: &Drill, number: u32) -> Result<Self, String> {
+        let index = number.wrapping_sub(1) as usize;
+        let draw =
+            |purpose: &str, seed: usize| xxh3_64_with_seed(purpose.as_bytes(), seed as u64) as u32;
+        let mut kinds = KINDS.each_ref();
+        kinds.sort_by_key(|kind| draw(kind.fault, index / KINDS.len()));
+        let kind = kinds[index % KINDS.len()];
+        let scenario = drill.scenario();
+        let roles = roles(&scenario.cluster, draw("victim", index) as usize)?;
+        let step = |at_ms: u32, keys: &str| {
+            let keys = roles.iter().fold(keys.to_owned(), |keys, (role, nodes)| {
+                keys.replace(role, nodes)
+            });
+            format!("\n[[step]]\nat = \"{at_ms}ms\"\n{keys}\n")
+        };
+        let timeout_ms = u32::try_from(scenario.config.cluster_node_timeout_ms)
+            .ok()
+            .filter(|ms| *ms <= 120_000)
+            .ok_or("a game needs a node-timeout of at most two minutes")?;
+        let fault_ms = 5000 + draw("time", index) % 100 * 100;
+        let duration_ms = 75_000 + 6 * timeout_ms;
+        let reacts_ms = fault_ms + 2 * timeout_ms + 10_000;
+        let mut keys: Table = drill.keys();
+        keys.retain(|key, _| !DROPPED_KEYS.contains(&key));
+        keys.insert("duration".into(), format!("{duration_ms}ms").into());
+        let mut text = keys.to_string();
+        text.extend(kind.trap.map(|trap| step(fault_ms - 1000, trap)));
+        text += &step(fault_ms, kind.fault);
+        text.extend(
+            kind.lasts
+                .map(|tenths| format!("for = \"{}ms\"\n", tenths * timeout_ms / 10)),
+        );
+        let [reflex_title, reflex] = kind.reflex;
+        Ok(Self {
+            title: kind.title,
+            text_with_reflex: text.clone() + &step(reacts_ms, reflex),
+            text,
+            duration_ms,
+            reacts_ms,
+            reflex_title,
+        })
+    }
+}
+
+/// Each placeholder with its nodes, as TOML.
+fn roles(cluster: &Cluster, chance: usize) -> Result<[(&'static str, String); 4], String> {
+    let nodes = &cluster.nodes;
+    let mut masters: Vec<_> = cluster.masters().collect();
+    let count = masters.len();
+    masters.rotate_left(chance % count.max(1));
+    let victim = masters
+        .iter()
+        .copied()
+        .find(|master| nodes.iter().any(|node| node.replica_of == Some(*master)));
+    let victim = victim.ok_or("a game needs a master that has a replica")?;
+    let names = |is_in: &dyn Fn(usize) -> bool| {
+        let own = (0..nodes.len()).filter(|node| is_in(*node));
+        Value::from(
+            own.map(|node| nodes[node].name.as_str())
+                .collect::<Vec<_>>(),
+        )
+        .to_string()
+    };
+    Ok([
+        ("MASTER", names(&|node| node == victim)),
+        (
+            "REPLICAS",
+            names(&|node| nodes[node].replica_of == Some(victim)),
+        ),
+        ("OTHERS", names(&|node| node != victim)),
+        (
+            "MOST",
+            names(&|node| masters[..quorum(count)].contains(&node)),
+        ),
+    ])
+}

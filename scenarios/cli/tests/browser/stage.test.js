@@ -1,0 +1,105 @@
+// What the picture of the lab shows, and what one can do at it.
+
+const assert = require("node:assert/strict");
+const { inLab } = require("./in-lab.js");
+const { RunPage } = require("./lab.js");
+
+const drill = (...steps) => ({
+  drill: `duration = "16s"
+cluster.zones = ["a", "b", "c"]
+config.cluster-node-timeout = 2000
+workload.clients.rate = "20/s"
+step = [${steps.map((step) => `{ ${step} }`).join(", ")}]
+`,
+});
+const SPLIT = drill('at = "2s", cut = "zone:a", for = "8s"');
+
+async function cardAt(lab, seconds, name) {
+  await lab.goTo(seconds);
+  return lab.card(name);
+}
+
+inLab("the writes that a cut loses pile up on their master, and vanish", SPLIT, async (lab) => {
+  const [lost] = (await lab.answers())[2].match(/\d+/);
+  assert.doesNotMatch(await cardAt(lab, 1.9, "m1"), /only here/);
+  assert.match(await cardAt(lab, 9, "m1"), new RegExp(`; ${lost} writes only here`));
+  assert.doesNotMatch(await lab.card("m2"), /only here/);
+  assert.match(await lab.card("m3"), /only here/);
+  assert.match(await cardAt(lab, 15, "m1"), new RegExp(`^(?!.*only here).*has lost ${lost} writes`));
+  assert.doesNotMatch(await lab.card("m3"), /only here|lost/);
+});
+
+inLab("a cut is a wall, an outline or a mark", drill(), async (lab) => {
+  for (const [fault, walls, outlines, mark] of [
+    ['cut = "zone:a"', 1, 0, []],
+    ['cut = "zone:b"', 0, 1, []],
+    ['partition = ["m1", "r1"]', 0, 0, ["no link to r1"]],
+    ['block = { from = "m1", to = "m2" }', 0, 0, ["one-way cut: cannot send to m2"]],
+    ['block = { from = "all", to = "m1" }, port = "bus"', 0, 0, ["bus port blocked"]],
+  ]) {
+    await lab.type(drill(`at = "2s", for = "1s", ${fault}`).drill);
+    const drawn = async (seconds) => {
+      await lab.goTo(seconds);
+      return [await lab.page.locator(".wall").count(), await lab.page.locator(".outline").count(), await lab.node("m1").locator(".of-links, .of-fault").allTextContents()];
+    };
+    assert.deepEqual([await drawn(2.5), await drawn(3.5)], [[walls, outlines, mark], [0, 0, []]], fault);
+  }
+});
+
+inLab("an outage opens its story, and Next steps through that", drill('at = "1s", stall = "m2", for = "1500ms"', 'at = "5s", crash = "m1"'), async (lab) => {
+  for (const [title, words] of [["shard m2: master is paused", /m2 stalls/], ["shard m1: master is down", /m1 is killed/]]) {
+    await lab.tab("Drill");
+    await lab.button(title.split(": ")[1]).or(lab.button(title)).click();
+    assert.match(await lab.page.locator(".story[open]").innerText(), words);
+  }
+  await lab.page.locator(".story[open] button").first().click();
+  assert.equal(await lab.words("#now"), "5.000 s");
+  await lab.press("Next");
+  assert.match(await lab.words("#last-line"), /Marking node m1 as failing/);
+  await lab.goTo(parseFloat(await lab.words("#now")) - 0.002);
+  assert.match(await lab.card("m1"), /PFAIL on \d masters?, 2 needed/);
+});
+
+inLab("the selection can be healed, get a replica, and give slots away", SPLIT, async (lab) => {
+  await lab.goTo(3);
+  await lab.breakNodes("Heal", ["m1"]);
+  assert.match(await lab.text(), /for = "1s"/);
+  await lab.goTo(5);
+  await lab.breakNodes("Add replica", ["m2"]);
+  assert.match(await cardAt(lab, 7, "s1"), /replica of m2.*sync: waits/);
+  assert.equal(await lab.page.locator(".shard").nth(1).locator(".node").count(), 3);
+  await lab.breakNodes("Move slots…", ["m1"]);
+  assert.equal(await lab.button("Heal").count(), 0);
+  await lab.press("Move");
+  assert.match(await cardAt(lab, 15, "m1"), /; 500.5460; 500 slots moved$/);
+});
+
+inLab("Try applies a remedy beside the pinned original", SPLIT, async (lab) => {
+  await lab.rest();
+  await lab.press("Try clients use WAIT 1");
+  assert.equal((await lab.answers())[2], "no");
+  assert.match(await lab.words("#variants"), /Pinned: no workload.wait-for-replicas.*Now: workload.wait-for-replicas=1/);
+});
+
+inLab("a failed run prints the command for its seed, and Share saves the moment", { ...SPLIT, words: ["--seed", "33", "--set", "expect.failovers=max == 0"] }, async (lab, browser) => {
+  const printed = lab.folder.redrill("run", "drill.toml", "--seed", "33", "--set", "expect.failovers=max == 0");
+  assert.ok(printed.includes("redrill lab drill.toml --seed 33 --set 'expect.failovers=max == 0'") && printed.includes(await lab.traceHash()), printed);
+  const card = await cardAt(lab, 3.25, "m1");
+  const [download] = await Promise.all([lab.page.waitForEvent("download"), lab.press("Share")]);
+  await download.saveAs(`${lab.folder.path}/shared.html`);
+  const shared = await new RunPage().open(browser, `file://${lab.folder.path}/shared.html`, { offline: true });
+  assert.deepEqual([await shared.words("#now"), await shared.card("m1")], ["3.250 s", card]);
+  await shared.close();
+});
+
+inLab("Play stops where a repair is still accepted", drill('at = "2s", crash = ["m1", "m2"], returns = "never"'), async (lab) => {
+  await lab.goTo(15);
+  await lab.press("Play");
+  await lab.button("Play").waitFor();
+  assert.equal(await lab.ask("r1", "CLUSTER FAILOVER TAKEOVER"), "OK");
+  assert.match(await cardAt(lab, 29, "r2"), /^r2; master/);
+});
+
+inLab("of many shards, the one with the outage keeps its row", { drill: `cluster.masters = 9\n${drill('at = "2s", crash = "m7"').drill}` }, async (lab) => {
+  assert.deepEqual(await lab.page.locator(".shard .label b").allTextContents(), ["shard m1", "shard m2", "shard m7", "6 more shards"]);
+});
