@@ -1,8 +1,11 @@
 //! A copy of the unsaved text. We write it after each edit, because a closed terminal leaves no time for that.
 
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use crate::files;
+
+const FOLDER: &str = "redrill-out";
 
 pub(super) struct Backup {
     /// Its name is random, so it is no file of the user or of another lab.
@@ -15,7 +18,7 @@ impl Backup {
     pub(super) fn new() -> Result<Self, String> {
         let name = format!("lab-unsaved-{:.8}.toml", crate::serve::secret()?);
         Ok(Self {
-            path: Path::new("redrill-out").join(name),
+            path: Path::new(FOLDER).join(name),
             written: Ok(None),
         })
     }
@@ -30,13 +33,25 @@ impl Backup {
             return;
         }
         self.written = match text {
-            Some(text) => files::write_text(&self.path, text).map(|()| Some(text.to_owned())),
+            Some(text) => self
+                .write(text)
+                .map(|()| Some(text.to_owned()))
+                .map_err(|error| files::cannot_write(&self.path, &error)),
             None => {
                 // A copy that stays does no harm.
                 let _ = std::fs::remove_file(&self.path);
                 Ok(None)
             }
         };
+    }
+
+    /// Only its owner can read a temporary file, and a drill can have passwords.
+    fn write(&self, text: &str) -> std::io::Result<()> {
+        std::fs::create_dir_all(FOLDER)?;
+        let mut file = tempfile::NamedTempFile::new_in(FOLDER)?;
+        file.write_all(text.as_bytes())?;
+        file.persist(&self.path)?;
+        Ok(())
     }
 
     pub(super) fn words(&self) -> Option<String> {

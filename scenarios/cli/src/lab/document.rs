@@ -21,7 +21,7 @@ pub(super) struct Document {
     /// The text that was opened, saved or downloaded last.
     saved: String,
     named_files: Vec<String>,
-    /// The override for `--cluster`.
+    /// The overrides of the command line that fit any drill.
     changes: Vec<String>,
 }
 
@@ -40,8 +40,12 @@ impl Document {
         set: &[String],
         servers: RealServers,
     ) -> Result<(Self, Drill), Exit> {
-        let changes = crate::changes(cluster, None, &[]);
-        let all = [&changes, set].concat();
+        let all = crate::changes(cluster, None, set);
+        let changes = all
+            .iter()
+            .filter(|change| !change.starts_with("step") && !change.starts_with("duration"))
+            .cloned()
+            .collect();
         let read = match drill {
             Some(path) => Drill::from_file_on(path, &all, servers.clone()),
             None if cluster.is_some() => {

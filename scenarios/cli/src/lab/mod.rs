@@ -90,7 +90,7 @@ pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
     let served = runtime.block_on(serve(arguments, &site));
     served.map_err(|why| Exit::Usage.because(why))?;
     if let Site::Lab(lab) = site
-        && let Some(words) = lab.state().backup.words()
+        && let Some(words) = lab.state().backup_words()
     {
         output::message(&words);
     }

@@ -70,6 +70,7 @@ impl Request {
                     let text = state.document.text_of(&drill).map_err(|why| {
                         format!("{name} does not fit your cluster: {}", why.in_words())
                     })?;
+                    state.leave();
                     state.replace_text(text, None)?;
                     state.console.clear();
                     Ok(())

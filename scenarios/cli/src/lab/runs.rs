@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use redrill::internal::Depth;
+use redrill::internal::{Depth, replace_passwords};
 use redrill::reports::html::{LiveRun, Observed};
-use redrill::reports::summary::{RunSummary, explanations};
+use redrill::reports::summary::{Invocation, RunSummary, explanations};
 use redrill::sim::panics;
 use redrill::{Drill, FinishedRun};
 use serde_json::json;
@@ -153,11 +153,21 @@ fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<Shown> {
     })
 }
 
-/// `report.html` of a run, which opens at a time of the drill.
+/// `report.html` of a run, which opens at a time of the drill. It has the drill, because its reader has no such file.
 pub(super) fn report(drill: &Drill, seed: u64, at_ms: Option<u32>) -> Result<String, String> {
+    let mut keys = drill.keys();
+    replace_passwords(&mut keys);
+    let shared = Invocation {
+        drill: "shared.toml".to_owned(),
+        ..drill.invocation()
+    };
+    let command = &format!(
+        "# Save this as shared.toml, and run: {}\n{keys}",
+        shared.repeat(seed)
+    );
     let report = OnceLock::new();
     let done = drill.simulate_watched(seed, Depth::Cause, &|_| true, &|run| {
-        _ = report.set(run.report_at(at_ms))
+        _ = report.set(FinishedRun { command, ..*run }.report_at(at_ms))
     });
     done.map_err(|error| error.to_string())?;
     report

@@ -113,10 +113,22 @@ impl State {
     }
 
     pub(super) fn back_up(&mut self) {
-        if self.game.is_none() {
-            self.backup
-                .keep(Some(self.history.text()).filter(|text| !self.document.is_saved(text)));
+        let text = self.history.text();
+        match &mut self.game {
+            Some(game) => game
+                .backup
+                .keep(Some(text).filter(|text| *text != game.text())),
+            None => self
+                .backup
+                .keep(Some(text).filter(|text| !self.document.is_saved(text))),
         }
+    }
+
+    pub(super) fn backup_words(&self) -> Option<String> {
+        self.game
+            .as_ref()
+            .and_then(|game| game.backup.words())
+            .or_else(|| self.backup.words())
     }
 
     pub(super) fn is_shown(&self) -> bool {

@@ -74,10 +74,10 @@ fn drill(state: &State) -> Value {
     json!({
         "question": question,
         "comment": question.map(|question| opening_comment(text, question)),
-        "backup": state.backup.words(),
+        "backup": state.backup_words(),
         "debrief": state.game.as_ref().and_then(|game| game.debrief.as_ref()),
         "remedies": found.and_then(|found| found.as_ref().ok()).map(remedies),
-        "remediesFailure": found.and_then(|found| found.as_ref().err()),
+        "remediesFailure": found.and_then(|found| found.as_ref().err()).or(state.current.failure.as_ref()),
         "text": text,
         "mistakes": mistakes(state),
         "isValid": state.rejection.is_none(),

@@ -56,11 +56,11 @@ class RunPage {
   }
 
   node(name) {
-    return this.page.locator(`.node[aria-label^="${name};"]`);
+    return this.page.locator(`.node[title^="${name};"]`);
   }
 
   card(name) {
-    return this.node(name).getAttribute("aria-label");
+    return this.node(name).getAttribute("title");
   }
 
   button(name) {

@@ -106,7 +106,7 @@ inLab("the keyboard alone adds, moves and removes a fault, and undoes that", { d
       await press("Tab");
     }
   };
-  await tabTo('.node[aria-label^="m1;"]');
+  await tabTo('.node[title^="m1;"]');
   await press("Enter", "s");
   await tabTo(".handle");
   await press("ArrowRight", "ArrowRight");

@@ -71,7 +71,8 @@ inLab("the selection can be healed, get a replica, and give slots away", SPLIT, 
   await lab.breakNodes("Move slots…", ["m1"]);
   assert.equal(await lab.button("Heal").count(), 0);
   await lab.press("Move");
-  assert.match(await cardAt(lab, 15, "m1"), /; 500.5460; 500 slots moved$/);
+  assert.match(await cardAt(lab, 8, "m1"), /\b\d\d slots moved/);
+  assert.match(await cardAt(lab, 15, "m1"), /; 100.5460; 100 slots moved$/);
 });
 
 inLab("Try applies a remedy beside the pinned original", SPLIT, async (lab) => {

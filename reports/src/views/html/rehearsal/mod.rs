@@ -30,6 +30,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         main {
             (diagnostics::headline(&answer))
             (still::with_problem(&rehearsal.nodes, &answer))
+            h2.unseen { "Diagnostics" }
             (diagnostics::problems(&answer))
             (failures(rehearsal, plan))
             (list("Limits", rehearsal.limits.iter().map(|it| it.words())))

@@ -61,11 +61,8 @@ function addOwnState(card, moments, moment, node) {
   if (card.master !== null && moment.notes[node].every(({ topic }) => topic !== "sync")) card.detail ||= isInSync ? "link up" : "link down";
   if (moment.isCutOff[node]) card.notes.push(plainNote("cut-off", "reaches no majority"));
   if (!isOk) card.notes.push(plainNote("refuses", "CLUSTERDOWN"));
-  const needed = moment.candidates.get(node);
-  if (needed !== undefined) {
-    const done = moment.votes.filter((vote) => vote.candidate === node && vote.isGranted).length;
-    card.notes.push({ topic: "candidate", words: `${counted(done, "vote")}, ${needed} needed`, done, of: needed });
-  }
+  const election = moment.candidates.get(node);
+  if (election) card.notes.push({ topic: "candidate", words: `${counted(election.done, "vote")}, ${election.of} needed`, ...election });
   const vote = moment.votes.findLast(({ voter }) => voter === node);
   if (vote) card.notes.push(plainNote("voter", `${vote.isGranted ? "voted for" : "refused"} ${moments.nodes[vote.candidate] ?? "an unknown node"}`));
 }
@@ -79,12 +76,13 @@ export function fillCard(button, name, { kind, role, detail, notes }) {
   const words = [name, role, detail, ...notes.map((note) => note.words)].filter(Boolean).join("; ");
   if (button.title === words) return;
   button.className = ["node", kind, ...notes.map((note) => `is-${note.topic}`)].join(" ");
-  button.title = button.ariaLabel = words;
+  button.title = words;
   const ranges = detail.split(", ");
   button.replaceChildren(
     element("span", "head", element("b", "", name), " ", element("span", "role", role)),
+    " ",
     element("span", "detail", ranges.length > 2 ? `${ranges[0]} and ${ranges.length - 1} more` : detail),
-    ...notes.map((note) => element("span", `sign of-${note.topic}`, note.words, note.of ? gauge(note) : "")),
+    ...notes.flatMap((note) => [" ", element("span", `sign of-${note.topic}`, note.words, note.of ? gauge(note) : "")]),
   );
 }
 

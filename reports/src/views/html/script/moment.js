@@ -89,7 +89,7 @@ export function momentAt(moments, time) {
     rows: seats,
     notes: notes.map((own) => [...own.values()]),
     isCutOff,
-    candidates: new Map(between(moments.elections, since, us).map(([, candidate, needed]) => [candidate, needed])),
+    candidates: new Map(between(moments.elections, since, us).map(([, candidate, of, done]) => [candidate, { of, done }])),
     votes: between(moments.votes, since, us).map(([, voter, candidate, isGranted]) => ({ voter, candidate, isGranted })),
   };
 }

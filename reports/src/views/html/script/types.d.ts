@@ -22,7 +22,7 @@ interface Moments {
   notes: [time: number, node: number, topic: string, note: Omit<Note, "topic"> | null][];
   splits: [time: number, split: Split | null][];
   cutOff: [time: number, node: number, isCutOff: boolean][];
-  elections: [time: number, candidate: number, needed: number][];
+  elections: [time: number, candidate: number, needed: number, received: number][];
   votes: [time: number, voter: number, candidate: number, isGranted: boolean][];
 }
 
@@ -131,8 +131,8 @@ interface Moment {
   notes: Note[][];
   /** By node: whether it cannot exchange messages with a quorum of the masters. */
   isCutOff: boolean[];
-  /** The number of votes that each recent candidate needs. */
-  candidates: Map<number, number>;
+  /** The votes that each recent candidate has, of those that it needs. */
+  candidates: Map<number, { done: number; of: number }>;
   votes: { voter: number; candidate: number; isGranted: boolean }[];
 }
 

@@ -1,6 +1,5 @@
 //! The strip below the picture: the faults, and for each row when its shards took writes.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use redrill_sim::trace::{FaultKind, FaultSource, NodeNumber, Trace};
@@ -13,8 +12,8 @@ use crate::results::measures::{Measures, Story, StoryEventKind};
 use crate::text::counted;
 use crate::views::html::stories::key;
 
-/// Of more, a lane has the longest. The others would be thinner than a pixel.
-const MOST_OUTAGES: usize = 600;
+/// A lane with more leaves out those that are shorter than this part of the run, which is less than a pixel.
+const MOST_OUTAGES: usize = 2000;
 
 #[derive(Serialize)]
 pub(super) struct Bar {
@@ -133,8 +132,17 @@ pub(super) fn all(history: &History<'_>, seats: &Seats<'_>, measures: &Measures)
                 .iter()
                 .filter(|outage| is_own(outage.shard))
                 .collect();
-            outages.sort_by_key(|outage| Reverse(outage.span.length_us()));
-            outages.truncate(MOST_OUTAGES);
+            if outages.len() > MOST_OUTAGES {
+                outages.retain(|outage| {
+                    outage.span.length_us() >= history.times.load_end_us() / MOST_OUTAGES as u64
+                });
+            }
+            let end_us = seats
+                .shown
+                .get(index)
+                .map_or(history.times.load_end_us(), |shard| {
+                    last_with_slots_us(history, *shard)
+                });
             let losses = losses(history.trace, measures)
                 .filter(|loss| is_own(loss.node))
                 .map(|loss| {
@@ -151,18 +159,35 @@ pub(super) fn all(history: &History<'_>, seats: &Seats<'_>, measures: &Measures)
             let has_slots = index < seats.shown.len() || row.is_folded || !outages.is_empty();
             has_slots.then(|| Lane {
                 title: row.title.clone(),
-                parts: parts(history, measures, &outages, row.is_folded),
+                parts: parts(history, measures, &outages, end_us, row.is_folded),
                 losses: losses.collect(),
             })
         });
     lanes.collect()
 }
 
-/// Without gaps or overlaps, for the time of the load.
+/// The end of the load, unless the shard has given all its slots away before.
+fn last_with_slots_us(history: &History<'_>, shard: NodeNumber) -> u64 {
+    let end_us = history.times.load_end_us();
+    if history.slots.count_of_shard(shard, end_us) > 0 {
+        return end_us;
+    }
+    let intervals = history
+        .slots
+        .ranges()
+        .flat_map(|range| history.intervals(range));
+    let own = intervals.filter(|interval| interval.shard == shard);
+    own.map(|interval| interval.span.to_us)
+        .fold(history.times.formed_us, u64::max)
+        .min(end_us)
+}
+
+/// Without gaps or overlaps. The outages are in the order of their starts.
 fn parts(
     history: &History<'_>,
     measures: &Measures,
     outages: &[&Outage],
+    end_us: u64,
     is_folded: bool,
 ) -> Vec<Part> {
     let spans = outages.iter().flat_map(|outage| {
@@ -172,18 +197,18 @@ fn parts(
             .map(|stretch| stretch.span)
             .chain([outage.span])
     });
-    let all = spans.chain([Span::new(
-        history.times.formed_us,
-        history.times.load_end_us(),
-    )]);
+    let all = spans.chain([Span::new(history.times.formed_us, end_us)]);
     let borders: BTreeSet<u64> = all.flat_map(|span| [span.from_us, span.to_us]).collect();
     let mut parts: Vec<Part> = Vec::new();
+    let mut later = outages.iter().peekable();
+    let mut open: Vec<&Outage> = Vec::new();
     for (&from, &to) in borders.iter().zip(borders.iter().skip(1)) {
         let span = Span::new(from, to);
-        let present = outages
-            .iter()
-            .filter(|outage| outage.span.overlaps(span))
-            .map(|outage| (look(outage, span), *outage));
+        open.extend(std::iter::from_fn(|| {
+            later.next_if(|outage| outage.span.from_us <= from)
+        }));
+        open.retain(|outage| outage.span.to_us > from);
+        let present = open.iter().map(|outage| (look(outage, span), *outage));
         let mut part = Part {
             from,
             to,

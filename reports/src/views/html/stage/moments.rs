@@ -36,7 +36,7 @@ pub(super) struct Moments {
     states: Vec<(u64, NodeNumber, &'static str, bool, bool, u64)>,
     #[serde(rename = "cutOff")]
     cut_off: Vec<(u64, NodeNumber, bool)>,
-    elections: Vec<(u64, NodeNumber, u16)>,
+    elections: Vec<(u64, NodeNumber, u16, u16)>,
     votes: Vec<(u64, NodeNumber, NodeNumber, bool)>,
 }
 
@@ -135,7 +135,18 @@ impl Collector {
         model: &ClusterModel<'_>,
     ) {
         if let Fact::ElectionStarted { needed, .. } = fact {
-            self.moments.elections.push((at_us, node, *needed));
+            self.moments.elections.push((at_us, node, *needed, 0));
+        } else if let Fact::VoteReceived { votes, .. }
+        | Fact::ElectionWon {
+            votes: votes @ 1.., ..
+        } = fact
+            && let Some(&(.., needed, _)) = self
+                .moments
+                .elections
+                .iter()
+                .rfind(|(_, candidate, ..)| *candidate == node)
+        {
+            self.moments.elections.push((at_us, node, needed, *votes));
         } else if let Fact::VoteGranted { to, .. } | Fact::VoteRefused { to, .. } = fact
             && let Some(candidate) = model.number(*to)
         {

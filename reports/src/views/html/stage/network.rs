@@ -129,7 +129,11 @@ impl Network {
             )
         });
         let names = names.collect::<Vec<_>>().join(" | ");
-        let is_only_bus = self.has_ports && self.client.is_empty();
+        let is_only_bus = sides[0]
+            .nodes
+            .iter()
+            .zip(&sides[1].nodes)
+            .any(|(one, other)| self.reaches(*one, *other));
         let (label, what) = if is_only_bus {
             ("bus cut", "cluster bus")
         } else {

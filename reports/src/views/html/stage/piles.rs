@@ -33,8 +33,8 @@ pub(super) struct Piles {
     of_steps: BTreeSet<usize>,
     /// The node that had acknowledged them, and their number.
     losses: BTreeMap<usize, Vec<(NodeNumber, u64)>>,
-    /// The masters from which a replica receives writes.
-    replicated: BTreeSet<NodeNumber>,
+    /// The master of each replica that receives writes.
+    replicated: Vec<NodeNumber>,
     piles: BTreeMap<NodeNumber, Pile>,
 }
 
@@ -54,7 +54,7 @@ impl Piles {
                 .map(|(index, _)| *index)
                 .collect(),
             losses: BTreeMap::new(),
-            replicated: BTreeSet::new(),
+            replicated: Vec::new(),
             piles: BTreeMap::new(),
         };
         for loss in losses(run.trace, run.measures) {
@@ -76,15 +76,23 @@ impl Piles {
         notes: &mut Notes,
     ) {
         if let Some(node) = self.acknowledging_node(index, event) {
-            if !self.replicated.contains(&node) && model.header().has(Evidence::Replication) {
-                let pile = self.piles.entry(node).or_default();
-                match self.lost.get(&index) {
-                    None => pile.kept += 1,
-                    Some(LossCause::NotReplicated | LossCause::Superseded | LossCause::Forced) => {
-                        pile.never_replicated += 1
-                    }
-                    Some(_) => pile.lost_otherwise += 1,
-                }
+            let receiving = self
+                .replicated
+                .iter()
+                .filter(|master| **master == node)
+                .count();
+            let pile = self.piles.entry(node).or_default();
+            let count = match (self.lost.get(&index), receiving) {
+                (
+                    Some(LossCause::NotReplicated | LossCause::Superseded | LossCause::Forced),
+                    0 | 1,
+                ) => Some(&mut pile.never_replicated),
+                (Some(_), 0) => Some(&mut pile.lost_otherwise),
+                (None, 0) => Some(&mut pile.kept),
+                (_, 1..) => None,
+            };
+            if let Some(count) = count.filter(|_| model.header().has(Evidence::Replication)) {
+                *count += 1;
                 pile.show(node, notes);
             }
         } else if changes_replication(event) {

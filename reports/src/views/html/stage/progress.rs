@@ -129,9 +129,10 @@ impl<'a> Progress<'a> {
             Fact::SnapshotRefused { .. } => self
                 .syncs
                 .insert(node, Note::plain("sync: cannot read the data")),
-            Fact::FullResyncDone { .. } | Fact::PartialResyncDone { .. } | Fact::Role { .. } => {
-                self.syncs.remove(&node)
-            }
+            Fact::FullResyncDone { .. }
+            | Fact::PartialResyncDone { .. }
+            | Fact::MasterLinkLost
+            | Fact::Role { .. } => self.syncs.remove(&node),
             _ => None,
         };
     }
@@ -147,7 +148,9 @@ impl<'a> Progress<'a> {
             .node(node)
             .and_then(|now| now.replica_of)
             .filter(|master| !network.reaches(node, *master));
-        let note = lost.map(|_| Note::plain("gets no writes"));
+        let note = lost
+            .filter(|_| model.connectivity.is_running(node))
+            .map(|_| Note::plain("gets no writes"));
         notes.set(
             node,
             Topic::Sync,

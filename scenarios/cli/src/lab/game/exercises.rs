@@ -18,11 +18,13 @@ struct Kind {
     reflex: [&'static str; 2],
 }
 
+const HOST_IS_GONE: &str = "crash = MASTER\nhow = 'power-off'\nreturns = 'never'";
+
 const KINDS: [Kind; 8] = [
     Kind {
         title: "The host of a master is gone",
         trap: None,
-        fault: "crash = MASTER\nhow = 'power-off'\nreturns = 'never'",
+        fault: HOST_IS_GONE,
         lasts: None,
         reflex: ["Restarting its replicas", "restart = REPLICAS"],
     },
@@ -90,6 +92,9 @@ pub(super) struct Exercise {
     pub(super) title: &'static str,
     pub(super) text: String,
     pub(super) duration_ms: u32,
+    pub(super) fault_ms: u32,
+    /// The node that cannot be started after that.
+    pub(super) gone: Option<String>,
     /// When the other answers act. An ordinary failover is over by then.
     pub(super) reacts_ms: u32,
     pub(super) reflex_title: &'static str,
@@ -103,10 +108,11 @@ impl Exercise {
         let draw =
             |purpose: &str, seed: usize| xxh3_64_with_seed(purpose.as_bytes(), seed as u64) as u32;
         let mut kinds = KINDS.each_ref();
-        kinds.sort_by_key(|kind| draw(kind.fault, index / KINDS.len()));
+        kinds.sort_by_key(|kind| draw(kind.title, index / KINDS.len()));
         let kind = kinds[index % KINDS.len()];
         let scenario = drill.scenario();
-        let roles = roles(&scenario.cluster, draw("victim", index) as usize)?;
+        let masters = victims(&scenario.cluster, draw("victim", index) as usize)?;
+        let roles = roles(&scenario.cluster, &masters);
         let step = |at_ms: u32, keys: &str| {
             let keys = roles.iter().fold(keys.to_owned(), |keys, (role, nodes)| {
                 keys.replace(role, nodes)
@@ -137,22 +143,34 @@ impl Exercise {
             text,
             duration_ms,
             reacts_ms,
+            fault_ms,
+            gone: (kind.fault == HOST_IS_GONE)
+                .then(|| scenario.cluster.nodes[masters[0]].name.clone()),
             reflex_title,
         })
     }
 }
 
+/// All masters, those with a replica first.
+fn victims(cluster: &Cluster, chance: usize) -> Result<Vec<usize>, &'static str> {
+    let has_replica = |master: &usize| {
+        cluster
+            .nodes
+            .iter()
+            .any(|node| node.replica_of == Some(*master))
+    };
+    let (mut masters, others): (Vec<_>, Vec<_>) = cluster.masters().partition(has_replica);
+    let first = chance
+        .checked_rem(masters.len())
+        .ok_or("a game needs a master that has a replica")?;
+    masters.rotate_left(first);
+    Ok([masters, others].concat())
+}
+
 /// Each placeholder with its nodes, as TOML.
-fn roles(cluster: &Cluster, chance: usize) -> Result<[(&'static str, String); 4], String> {
+fn roles(cluster: &Cluster, masters: &[usize]) -> [(&'static str, String); 4] {
     let nodes = &cluster.nodes;
-    let mut masters: Vec<_> = cluster.masters().collect();
-    let count = masters.len();
-    masters.rotate_left(chance % count.max(1));
-    let victim = masters
-        .iter()
-        .copied()
-        .find(|master| nodes.iter().any(|node| node.replica_of == Some(*master)));
-    let victim = victim.ok_or("a game needs a master that has a replica")?;
+    let victim = masters[0];
     let names = |is_in: &dyn Fn(usize) -> bool| {
         let own = (0..nodes.len()).filter(|node| is_in(*node));
         Value::from(
@@ -161,7 +179,7 @@ fn roles(cluster: &Cluster, chance: usize) -> Result<[(&'static str, String); 4]
         )
         .to_string()
     };
-    Ok([
+    [
         ("MASTER", names(&|node| node == victim)),
         (
             "REPLICAS",
@@ -170,7 +188,7 @@ fn roles(cluster: &Cluster, chance: usize) -> Result<[(&'static str, String); 4]
         ("OTHERS", names(&|node| node != victim)),
         (
             "MOST",
-            names(&|node| masters[..quorum(count)].contains(&node)),
+            names(&|node| masters[..quorum(masters.len())].contains(&node)),
         ),
-    ])
+    ]
 }

@@ -12,6 +12,7 @@ use redrill::Drill;
 use serde::Deserialize;
 
 use self::exercises::Exercise;
+use super::backup::Backup;
 use super::edit::{EFFECT_MS, Edit, Fault};
 use super::history::History;
 use super::state::{Lab, State, Variant};
@@ -53,6 +54,8 @@ pub(super) struct Game {
     actions: Vec<Action>,
     /// HTML.
     pub(super) debrief: Option<String>,
+    /// For edits after the debrief.
+    pub(super) backup: Backup,
     outside: Outside,
 }
 
@@ -83,6 +86,13 @@ impl Game {
             .ok_or_else(|| "the time is over. Press Finish".to_owned())
     }
 
+    /// The drill as it was played.
+    pub(super) fn text(&self) -> &str {
+        self.actions
+            .last()
+            .map_or(&self.exercise.text, |action| &action.text)
+    }
+
     fn advance(&mut self, by_ms: u32) {
         self.now_ms = self.now_ms.saturating_add(by_ms).min(self.end_ms());
     }
@@ -97,11 +107,7 @@ pub(super) fn play(lab: &Lab, chosen: Move) -> Result<(), String> {
             state.game.as_mut().ok_or(NO_GAME)?.advance(by_ms);
             Ok(())
         }),
-        Move::Start { node } => lab.change(|state| {
-            state
-                .act(Fault::Start, &node, "start")
-                .map_err(|_| format!("{node} cannot be started"))
-        }),
+        Move::Start { node } => lab.change(|state| state.act(Fault::Start, &node, "start")),
         Move::Stop { node } => lab.change(|state| state.act(Fault::Stop, &node, "stop")),
         Move::Finish => debrief::finish(lab),
         Move::Retry { at_ms } => lab.change(|state| state.retry(at_ms)),
@@ -125,6 +131,7 @@ impl State {
             .document
             .parse(&exercise.text)
             .map_err(|why| format!("this game does not fit your cluster: {}", why.in_words()))?;
+        let backup = Backup::new()?;
         self.leave();
         let outside = Outside {
             history: std::mem::replace(&mut self.history, History::new(exercise.text.clone())),
@@ -138,6 +145,7 @@ impl State {
             now_ms: 0,
             actions: Vec::new(),
             debrief: None,
+            backup,
             outside,
         });
         self.console.clear();
@@ -147,7 +155,11 @@ impl State {
     }
 
     fn act(&mut self, fault: Fault, node: &str, verb: &str) -> Result<(), String> {
-        let at_ms = self.secret_game().ok_or(NO_GAME)?.time_for_action()?;
+        let game = self.secret_game().ok_or(NO_GAME)?;
+        let at_ms = game.time_for_action()?;
+        if game.exercise.gone.as_deref() == Some(node) && at_ms >= game.exercise.fault_ms {
+            return Err(format!("the host of {node} does not answer"));
+        }
         let drill = self.edited(
             &Edit::Fault {
                 fault,
@@ -183,17 +195,15 @@ impl State {
         game.debrief = None;
         game.now_ms = at_ms.min(game.end_ms());
         game.actions.retain(|action| action.at_ms < at_ms);
-        let text = game
-            .actions
-            .last()
-            .map_or(&game.exercise.text, |action| &action.text)
-            .clone();
+        let text = game.text().to_owned();
+        // Edits since the debrief keep their file.
+        game.backup = Backup::new()?;
         self.seed = game.number.into();
         self.console.retain(|exchange| exchange.at_ms < at_ms);
         self.replace_text(text, None)
     }
 
-    fn leave(&mut self) {
+    pub(super) fn leave(&mut self) {
         if let Some(Game { outside, .. }) = self.game.take() {
             self.history = outside.history;
             self.pinned = outside.pinned;

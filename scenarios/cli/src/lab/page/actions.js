@@ -10,7 +10,7 @@ export const AFTER_STEP_US = 100_000;
 const ACTION_KEYS = { k: "kill", s: "stall", c: "cut", h: "heal" };
 
 /** The form proposes to move so many. */
-const SLOTS_MOVED = 500;
+const SLOTS_MOVED = 100;
 
 /**
  * @typedef {object} Bench

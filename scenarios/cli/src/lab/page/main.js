@@ -93,6 +93,7 @@ class LabPage {
     progress.hidden = !drill.progress;
     progress.value = drill.progress ?? 0;
     if (drill.shown && drill.shown !== this.#picture?.shown && !this.#isLoading) this.#load(drill.shown).catch(notify);
+    this.#isNew &&= this.#isLoading || this.server.isBehind() || drill.progress !== null;
   }
 
   /** @param {string} shown */
@@ -124,7 +125,6 @@ class LabPage {
     find("help", HTMLElement).hidden = telling === undefined;
     if (this.#isNew || keptMs === null) view.player.go(telling ?? data.origin + FIRST_US);
     else if (hasMoved) view.player.go(data.origin + Number(keptMs) * 1000);
-    this.#isNew = false;
   }
 
   /** @param {RunData} data */
