@@ -73,6 +73,10 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
             "supervisor.liveness = { check = 'ping', period = '1s', failures = 1 }\nstep = [{ at = '1s', stall = 'm1', for = '3s' }]",
             " s m1 is stopped by its liveness probe",
         ),
+        (
+            "step = [{ at = '1s', fill-disk = 'm2', for = '9s' }, { at = '2s', run = 'CLUSTER FAILOVER', on = 'r1' }]",
+            "m2 ended itself",
+        ),
     ];
     for (keys, own) in cases {
         let text = told(&drill(keys));

@@ -16,6 +16,8 @@ const CAUSES: [(Cause, &str); 2] = [
 pub(super) struct KnockOn {
     /// That of the first shard.
     pub(super) first: Stretch,
+    /// When its outage began.
+    pub(super) from_us: u64,
     pub(super) words: String,
 }
 
@@ -58,6 +60,7 @@ impl Group<'_> {
             let is_notable = stopped.iter().any(|other| other.is_notable);
             is_notable.then(|| KnockOn {
                 first: stopped[0].main,
+                from_us: stopped[0].span.from_us,
                 words: self.refusals(&stopped, why),
             })
         });

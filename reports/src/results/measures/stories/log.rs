@@ -148,7 +148,7 @@ impl<'t> Log<'t> {
         })
     }
 
-    /// The first time in a span that a probe stopped a node, or that it lost its files. No step says that.
+    /// The first time in a span that a probe stopped a node, or that it ended itself or lost its files. No step says that.
     pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<StoryEvent> {
         let first = self
             .trace
@@ -161,6 +161,13 @@ impl<'t> Log<'t> {
             let predicate = if matches!(record.event, Event::DiskErased { node } if node == master)
             {
                 "lost its files, and with them its node id"
+            } else if let Event::Node {
+                node,
+                fact: Fact::Fatal { error },
+            } = &record.event
+                && *node == master
+            {
+                &format!("ended itself: {}", error.trim_end_matches('.'))
             } else {
                 &record
                     .event

@@ -155,10 +155,17 @@ impl<'a> Loss<'a> {
             .detachment(winner, self.first.acknowledged_us)
             .and_then(|(_, fault)| fault)
             .or_else(|| self.slow_link(winner));
+        let since_first = Span::new(self.first.acknowledged_us, failover.promotion.at_us);
+        let restart = history
+            .nodes
+            .absences_during(winner, since_first)
+            .iter()
+            .rfind(|absence| !absence.is_paused && !absence.is_cut_off);
         let mut events: Vec<_> = failover
             .fault
             .into_iter()
             .chain(cut)
+            .chain(restart.and_then(|absence| absence.fault))
             .chain(history.faults_of_rivals(failover).take(1))
             .filter_map(|fault| log.fault(fault.record))
             .collect();

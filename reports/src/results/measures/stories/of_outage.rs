@@ -8,7 +8,7 @@ use super::course::Ending;
 use super::{
     Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, obstacles, replicas, time,
 };
-use crate::history::{Absence, Cause, History, Obstacle, Outage, Span, State, Stretch};
+use crate::history::{Absence, Cause, History, NOTABLE_US, Obstacle, Outage, Span, State, Stretch};
 
 /// An outage that ends this soon after its last event needs no event for its end.
 const AT_ONCE_US: u64 = 100_000;
@@ -42,12 +42,14 @@ impl Group<'_> {
             events.extend(self.refusal(log, *stretch, kind, text));
         }
         for knock_on in self.knock_ons() {
-            events.extend(self.refusal(
-                log,
-                knock_on.first,
-                Kind::KnockOn,
-                format!("Meanwhile {}", knock_on.words),
-            ));
+            let mut text = format!("Meanwhile {}", knock_on.words);
+            if knock_on.from_us + NOTABLE_US <= knock_on.first.span.from_us {
+                text += &format!(
+                    " The first {} had another cause.",
+                    time(knock_on.first.span.from_us - knock_on.from_us)
+                );
+            }
+            events.extend(self.refusal(log, knock_on.first, Kind::KnockOn, text));
         }
         events.extend(self.failover(log));
         events.extend(self.end(log));
@@ -78,7 +80,10 @@ impl Group<'_> {
         };
         let mut events = replicas::events(self.history, log, &self.replicas(), index);
         let outage = self.first.outage;
-        if outage.fault.is_none() {
+        if outage
+            .fault
+            .is_none_or(|fault| fault.began_us + NOTABLE_US <= absence.span.from_us)
+        {
             let first = outage
                 .stretches
                 .iter()

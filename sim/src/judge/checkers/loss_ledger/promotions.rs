@@ -179,7 +179,9 @@ impl Causes<'_, '_> {
         }
         if master_crashed {
             let why = if lacks_copy {
-                format!("{winner} had restarted and not finished its sync when {master} crashed")
+                format!(
+                    "{winner} had restarted and not finished its sync when it replaced {master}"
+                )
             } else {
                 format!("not replicated to {winner} before {master} crashed")
             };

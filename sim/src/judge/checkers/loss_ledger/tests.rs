@@ -438,7 +438,7 @@ fn elected_without_a_copy(validity_factor: &str) -> Findings {
 
 #[test]
 fn only_without_a_validity_factor_may_a_replica_stand_that_has_not_copied_since_its_start() {
-    let why = "r1 had restarted and not finished its sync when m1 crashed";
+    let why = "r1 had restarted and not finished its sync when it replaced m1";
     assert_reason(&elected_without_a_copy("0"), "A1", why);
     let why = "r1 was elected before it had copied the data of its master";
     assert_breaks(&elected_without_a_copy("10"), Invariant::D, why);
@@ -457,7 +457,7 @@ fn a_master_that_returned_empty_and_replaced_its_successor_did_not_lose_its_writ
     log.converged().audited(1, None, "m1");
     let findings = log.check();
     assert_lost(&findings, &[(11, LossCause::NotReplicated)]);
-    let why = "m1 had restarted and not finished its sync when r1 crashed";
+    let why = "m1 had restarted and not finished its sync when it replaced r1";
     assert_eq!(findings.ledger.lost[0].why, why);
 }
 
