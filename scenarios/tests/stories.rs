@@ -156,6 +156,29 @@ fn a_loss_belongs_to_the_outage_of_its_failover() {
 }
 
 #[test]
+fn each_expectation_that_a_failure_suggests_lets_the_drill_pass() {
+    let drill = drill(
+        "cluster.zones = ['a', 'b', 'c']\nconfig.min-replicas-to-write = 1\nstep = [{ at = '1s', crash = 'zone:b', restart-after = '11s' }]",
+    );
+    let text = told(&drill);
+    let suggested: Vec<_> = text
+        .split("`expect = \"")
+        .skip(1)
+        .filter_map(|rest| rest.split('"').next())
+        .collect();
+    assert!(suggested.len() > 1, "{text}");
+    for expect in suggested {
+        drill
+            .clone()
+            .set(&format!("step.1.expect={expect}"))
+            .unwrap()
+            .simulate(&|_| ())
+            .unwrap()
+            .assert_valid();
+    }
+}
+
+#[test]
 fn old_data_are_the_obstacle_before_the_server_logs_that() {
     let keys = "config.repl-timeout = 12\nconfig.cluster-replica-validity-factor = 1
         step = [{ at = '1s', partition = ['m1', 'r1'] }, { at = '4s', crash = 'm1' }]";

@@ -131,20 +131,22 @@ pub(super) fn unexpected_outages(
         };
         let mut words = format!("shard {shard} was down for {lasted}, {how}");
         if let Some(step) = step.filter(|_| !stays_down) {
-            let has_failover = failover.is_some_and(|failover| failover.fault == fault);
-            let expect = if has_failover {
-                "failover"
-            } else {
-                "no-failover"
+            // The step may have caused the failover of another shard.
+            let has_failover = history
+                .failovers
+                .iter()
+                .any(|failover| failover.fault.and_then(Fault::step) == Some(step));
+            let is_unreplaced = outage.failovers.is_empty() && outage.is_master_lost();
+            let expect = match (has_failover, is_unreplaced) {
+                (true, true) => "any",
+                (true, false) => "failover",
+                (false, _) => "no-failover",
             };
             words += &format!(
                 "; if step {} is meant to show this, add `expect = \"{expect}\"` to it",
                 step + 1
             );
-            if outage.failovers.is_empty()
-                && outage.is_master_lost()
-                && !outage.length.is_lower_bound
-            {
+            if is_unreplaced && !has_failover && !outage.length.is_lower_bound {
                 words += ", or `expect = \"any\"` to accept a failover too";
             }
         }
