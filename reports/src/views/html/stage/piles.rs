@@ -25,6 +25,8 @@ struct Pile {
     lost_otherwise: u64,
     /// Those that are gone already.
     gone: u64,
+    /// A write that was sent until then may have reached a replica, also if it was acknowledged later.
+    replicated_us: u64,
 }
 
 /// The keys of its first three fields are indexes of records.
@@ -87,6 +89,9 @@ impl Piles {
                     Some(LossCause::NotReplicated | LossCause::Superseded | LossCause::Forced),
                     0 | 1,
                 ) => Some(&mut pile.never_replicated),
+                _ if matches!(event, Event::Operation(write) if write.issued_us < pile.replicated_us) => {
+                    None
+                }
                 (Some(_), 0) => Some(&mut pile.lost_otherwise),
                 (None, 0) => Some(&mut pile.kept),
                 (_, 1..) => None,
@@ -130,6 +135,9 @@ impl Piles {
     }
 
     fn update(&mut self, model: &ClusterModel<'_>, network: &Network, notes: &mut Notes) {
+        for master in &self.replicated {
+            self.piles.entry(*master).or_default().replicated_us = model.now_us();
+        }
         let receiving = model
             .nodes()
             .filter(|(node, now)| now.master_link_up && model.connectivity.is_running(*node));

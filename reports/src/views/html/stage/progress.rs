@@ -95,14 +95,7 @@ impl<'a> Progress<'a> {
             .map(|(_, first)| {
                 let needed = quorum(first.view.voters().into());
                 let count = masters.count();
-                Note::gauge(
-                    format!(
-                        "PFAIL on {}, {needed} needed",
-                        counted(count as u64, "master")
-                    ),
-                    count,
-                    needed,
-                )
+                Note::gauge(format!("{count} PFAIL, {needed} needed"), count, needed)
             });
         notes.set(peer, Topic::Suspected, suspicion);
         notes.set(
