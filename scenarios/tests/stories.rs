@@ -62,10 +62,6 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
             "m1 had no replica in sync for 13.0 s",
         ),
         (
-            "step = [{ at = '1s', block = { from = 'all', to = 'm1' }, port = 'bus' }, { at = '2s', stall = 'm2', for = '11s' }]",
-            "no answer came from m1",
-        ),
-        (
             "step = [{ at = '1s', stall = 'm1', for = '12s' }, { at = '2s', crash = 'r1', disk = 'empty', restart-after = '1s' }]",
             "r1 no longer replicated m1",
         ),
@@ -176,6 +172,19 @@ fn each_expectation_that_a_failure_suggests_lets_the_drill_pass() {
             .unwrap()
             .assert_valid();
     }
+}
+
+#[test]
+fn a_lost_election_names_the_missing_vote_and_the_fault_of_its_links() {
+    let text = told(
+        &Drill::from_library("bus-port-blocked")
+            .unwrap()
+            .without_repairs(),
+    );
+    assert!(
+        text.contains("(no answer came from m1)") && text.contains("Step 1: "),
+        "{text}"
+    );
 }
 
 #[test]

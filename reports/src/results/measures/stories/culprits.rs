@@ -37,7 +37,7 @@ impl Group<'_> {
                 .flat_map(|failover| self.history.faults_of_rivals(failover)),
         );
         all.extend(
-            self.silent_voters()
+            self.withheld_votes()
                 .filter_map(|voter| self.history.link_fault(voter, outage.measured())),
         );
         let mut seen = BTreeSet::new();
@@ -121,8 +121,8 @@ impl Group<'_> {
             .collect()
     }
 
-    /// Those that did not answer a replica that lost its election.
-    fn silent_voters(&self) -> impl Iterator<Item = NodeNumber> {
+    /// Those that did not vote for a replica that lost its election.
+    fn withheld_votes(&self) -> impl Iterator<Item = NodeNumber> {
         let replicas = if let Some(Obstacle::Replicas(replicas)) = &self.first.obstacle {
             &replicas[..]
         } else {
@@ -134,7 +134,13 @@ impl Group<'_> {
             };
             Some(election)
         });
-        elections.flat_map(|election| election.silent.iter().copied())
+        elections.flat_map(|election| {
+            election
+                .silent
+                .iter()
+                .chain(election.refusals.keys())
+                .copied()
+        })
     }
 
     /// The nodes because of which the failover came late, or not at all.

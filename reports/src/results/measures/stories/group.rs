@@ -9,7 +9,7 @@ use redrill_sim::weather::WeatherKind;
 
 use super::course::{Course, Ending};
 use super::{list, obstacles, up_to};
-use crate::history::{Cause, History, Length, NOTABLE_US, Outage, State, Stretch};
+use crate::history::{Cause, History, NOTABLE_US, Outage, State, Stretch};
 use crate::results::measures::Value;
 use crate::results::measures::side_effects::own_work;
 
@@ -116,16 +116,7 @@ impl Group<'_> {
             _ => format!("Shards {shards} were"),
         };
         let time = if outage.length.is_lower_bound {
-            let us = self
-                .all
-                .iter()
-                .map(|course| course.outage.length.us)
-                .fold(u64::MAX, u64::min);
-            Value::from(Length {
-                us,
-                ..outage.length
-            })
-            .rough_time()
+            Value::from(outage.length).rough_time()
         } else {
             self.time(|course| course.outage.length.us)
         };

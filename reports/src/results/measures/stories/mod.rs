@@ -142,7 +142,7 @@ pub(super) fn all(history: &History<'_>, groups: &[Group<'_>], findings: &Findin
 
 impl Story {
     fn new(title: String, events: Vec<StoryEvent>) -> Self {
-        use StoryEventKind::{Fault, MarkedFail, Minority, Refusal};
+        use StoryEventKind::{Change, Fault, MarkedFail, Minority, Refusal};
         let mut story = Self {
             title,
             events,
@@ -155,6 +155,7 @@ impl Story {
             (MarkedFail, 0),
             (Refusal, 1),
             (Fault, 2),
+            (Change, 0),
         ] {
             story.shorten(MOST_EVENTS + 1, least, |event| event.kind == kind);
         }
@@ -183,11 +184,12 @@ impl Story {
                 .then((one.kind, one.line).cmp(&(other.kind, other.line)))
         });
         self.events.dedup_by_key(|event| (event.line, event.kind));
-        for kind in [End, Losing, Refusal, Noticed] {
+        for kind in [Losing, Noticed, Refusal] {
             self.shorten(MOST_EVENTS, 0, |event| {
                 event.kind == kind && event.because.is_empty()
             });
         }
+        self.shorten(MOST_EVENTS + 1, 0, |event| event.kind == End);
         self
     }
 

@@ -26,6 +26,7 @@ impl Group<'_> {
         }
         events.extend(self.wait_for_voters(log));
         events.extend(log.twist(self.first.outage.main.node, self.first.outage.measured()));
+        events.extend(self.last_start(log));
         events.extend(self.notice(log));
         events.extend(self.fail_mark(log));
         for (index, stretch) in self.first.further.iter().enumerate() {
@@ -130,6 +131,22 @@ impl Group<'_> {
         );
         let index = log.change(self.first.outage.main.node, span.from_us)?;
         Some(log.event(index, Kind::Minority, &self.missing_voters(), text))
+    }
+
+    /// The title has the time of the first shard.
+    fn last_start(&self, log: &Log<'_>) -> Option<StoryEvent> {
+        let last = self
+            .all
+            .iter()
+            .map(|course| course.outage)
+            .max_by_key(|outage| outage.span.from_us)?;
+        let is_late = last.length.is_lower_bound
+            && last.span.from_us >= self.first.outage.span.from_us + NOTABLE_US;
+        let index = log
+            .change(last.main.node, last.span.from_us)
+            .filter(|_| is_late)?;
+        let text = format!("Shard {} went down only now.", log.name(last.shard));
+        Some(log.event(index, Kind::Change, &[last.main.node], text))
     }
 
     fn notice(&self, log: &Log<'_>) -> Option<StoryEvent> {

@@ -56,7 +56,7 @@ pub(super) fn events(
     }
     if !connected.is_empty() {
         sentences.push(format!(
-            "{} had a replication link until then.",
+            "{} had a replication link when this began.",
             log.names(&connected)
         ));
     }
