@@ -609,7 +609,7 @@ fn many_seeds_fit_a_screen_and_details_has_the_rest() {
     for detail in ["vote-time", "held: one-vote", "false-failovers count"] {
         assert!(long.contains(detail) && !short.contains(detail), "{detail}");
     }
-    let commands = [short, long].map(|text| text.matches("kill.toml --seed ").count());
+    let commands = [short, long].map(|text| text.matches("run kill.toml --seed ").count());
     assert_eq!(commands, [1, 3]);
 }
 

@@ -36,6 +36,9 @@ pub fn debrief(title: &str, attempts: &[Attempt]) -> String {
                     Err(why) => { td colspan="2" { (why) } }
                 }
             }
+            @if attempt.run.as_ref().is_ok_and(|run| Harm::OutageMs.of(run).at_least && Harm::LostWrites.is_in(run)) {
+                tr { td.note colspan="3" { "This includes what was lost when the end of the game started the dead nodes." } }
+            }
             @if !attempt.cautions.is_empty() { tr { td.note colspan="3" { (attempt.cautions.join(" ")) } } }
         }
     };

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use super::RunReport;
 use crate::drawing::model::{EventLine, FAILURES, Model};
-use crate::text::grouped;
+use crate::text::{counted, grouped};
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -104,7 +104,7 @@ impl Observed {
             *errors.entry(error).or_insert(0) += count;
         }
         html! {
-            @if !recent.is_empty() { li { "In the last " (recent.len()) " s, " (grouped(recent.iter().map(|second| second.ok).sum())) " operations succeeded." } }
+            @if !recent.is_empty() { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "operation")) " succeeded." } }
             @for ((error, node), count) in errors {
                 li.invalid { (grouped(count)) " × " (error) @if let Some(name) = self.name(*node) { " at " (name) } }
             }

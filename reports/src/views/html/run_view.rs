@@ -79,9 +79,11 @@ impl LiveRun {
         let losing = summary.runs.iter().filter(|run| lost(run) > 0);
         let failed = summary.failed_seeds();
         let most_lost = losing.clone().max_by_key(lost).map(|run| run.seed);
-        let worst = failed.first().copied().or(most_lost);
+        let worst = most_lost
+            .filter(|seed| failed.is_empty() || failed.contains(seed))
+            .or(failed.first().copied());
         let basis = html! {
-            "Of " (summary.runs.len()) " seeds, " (failed.len()) " failed"
+            "This covers " (summary.runs.len()) " seeds; " (failed.len()) " failed"
             @if let count @ 1.. = losing.count() { ", and writes were lost in " (count) }
             ". Below is seed " (shown) " on " (summary.engine) ". "
             @if let Some(seed) = worst.filter(|seed| *seed != shown) {

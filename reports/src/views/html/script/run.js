@@ -83,7 +83,7 @@ export class RunView {
     });
     const [line] = past.filter(({ time }) => time > past[past.length - 1].time - TOGETHER_US).sort((one, other) => one.rank - other.rank);
     const box = find("last-line", HTMLElement);
-    const words = line ? `${this.#timeline.at(line.time)} ${this.data.nodes[line.node]?.name ?? ""}: ${line.text}` : "";
+    const words = line ? `${this.#timeline.at(line.time)} ${this.data.nodes[line.node]?.name ?? "drill"}: ${line.text}` : "";
     if (box.title !== words) box.replaceChildren(element("span", "log", (box.title = words)));
   }
 }

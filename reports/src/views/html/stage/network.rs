@@ -119,14 +119,12 @@ impl Network {
                 .clients
                 .iter()
                 .map(|client| model.header().clients[usize::from(*client)].name.clone());
-            list(
-                &side
-                    .nodes
-                    .iter()
-                    .map(|node| model.name(*node))
-                    .chain(clients)
-                    .collect::<Vec<_>>(),
-            )
+            let nodes: Vec<_> = side.nodes.iter().map(|node| model.name(*node)).collect();
+            list(&if nodes.is_empty() {
+                clients.collect()
+            } else {
+                nodes
+            })
         });
         let names = names.collect::<Vec<_>>().join(" | ");
         let is_only_bus = sides[0]

@@ -50,7 +50,7 @@ const KINDS: [Kind; 8] = [
         reflex: ["Starting the master", "restart = MASTER"],
     },
     Kind {
-        title: "A master is killed, and its replicas may not take over",
+        title: "A master is killed, and its replicas have cluster-replica-no-failover",
         trap: Some("run = 'CONFIG SET cluster-replica-no-failover yes'\non = REPLICAS"),
         fault: "crash = MASTER",
         lasts: None,

@@ -102,8 +102,6 @@ pub(super) fn play(lab: &Lab, chosen: Move) -> Result<(), String> {
     match chosen {
         Move::Begin { number } => lab.change(|state| state.begin(number)),
         Move::Advance { by_ms } => lab.change(|state| {
-            // The clock waits for the run.
-            let by_ms = if state.is_shown() { by_ms } else { 0 };
             state.game.as_mut().ok_or(NO_GAME)?.advance(by_ms);
             Ok(())
         }),
