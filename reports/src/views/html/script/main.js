@@ -7,5 +7,4 @@ import { mountTheme } from "./theme.js";
 /** @type {RunData} */
 const embedded = JSON.parse(find("run", HTMLScriptElement).text);
 mountTheme();
-const report = new RunView(embedded, {});
-report.player.go(embedded.opens ?? report.tellingTime() ?? embedded.origin);
+new RunView(embedded, {});

@@ -23,7 +23,7 @@ export class RunView {
   constructor(data, hooks) {
     this.data = data;
     /** @type {Player} */
-    this.player = new Player(data.origin, (us) => this.#showTime(us), () => this.#stops());
+    this.player = new Player(data.opens ?? this.tellingTime() ?? data.origin, (us) => this.#showTime(us), () => this.#stops());
     this.picture = new Picture(hooks, () => this.#showLine());
     this.#strip = new Strip(data, hooks, (us, story) => {
       if (story) {
