@@ -136,6 +136,13 @@ impl Connectivity {
         self.receives_from(one, other) && self.receives_from(other, one)
     }
 
+    /// Whether the network drops their messages in any direction, also if one of them does not run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_cut(&self, one: NodeNumber, other: NodeNumber) -> bool {
+        self.cuts.contains_key(&(one, other)) || self.cuts.contains_key(&(other, one))
+    }
+
     /// When `to` last received something from `from`; `None` if messages still arrive, or if `to`
     /// is not running. Time in which `to` was not running does not count, because it could not
     /// notice the silence.

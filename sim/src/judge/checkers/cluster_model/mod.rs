@@ -231,8 +231,8 @@ impl<'t> ClusterModel<'t> {
         self.membership.outside.contains(&node)
     }
 
-    /// Whether a node cannot exchange messages with a quorum of the masters that it knows, although
-    /// they run. In an even split, both halves are cut off.
+    /// Whether the network keeps a running node from a quorum of the masters that it knows. That does
+    /// not end when one of them stops. In an even split, both halves are cut off.
     #[must_use]
     pub fn is_cut_off(&self, node: NodeNumber) -> bool {
         let Some(now) = self.node(node).filter(|_| self.connectivity.has_cuts()) else {
@@ -240,8 +240,7 @@ impl<'t> ClusterModel<'t> {
         };
         let voters = now.view.voting_masters();
         let links = &self.connectivity;
-        let is_lost = |voter| links.is_running(voter) && !links.are_connected(node, voter);
-        let left = voters.iter().filter(|voter| !is_lost(**voter));
+        let left = voters.iter().filter(|voter| !links.is_cut(node, **voter));
         links.is_running(node)
             && !voters.is_empty()
             && left.count() < crate::judge::succession::quorum(voters.len())
