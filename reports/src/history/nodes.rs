@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{Fact, SlotRange};
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
+use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::succession::Settings;
 use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange, Record};
 
@@ -24,6 +25,8 @@ pub(crate) struct Absence {
     pub(crate) is_displaced: bool,
     /// Whether it ran at the start, but reached no quorum of the masters.
     pub(crate) is_cut_off: bool,
+    /// Whether enough masters lost contact with it to mark it FAIL. After a partial cut, it can lack a quorum, and they too.
+    pub(super) is_missed: bool,
     /// Whether its process was only stalled, and never ended.
     pub(crate) is_paused: bool,
     /// Its slots at the start, if it was a master.
@@ -261,12 +264,14 @@ impl Nodes {
                 fault: self.faults.silencing(model, node),
                 is_displaced: false,
                 is_paused,
+                is_missed: is_missed(model, node),
                 is_cut_off: model.connectivity.is_running(node),
                 slots: own_slots(model, node),
                 replicas: replicas(model, node).collect(),
             }),
             (Some(absence), true) => {
                 absence.is_paused &= is_paused;
+                absence.is_missed = is_missed(model, node);
                 // A fault that was no failure by itself passes the blame on to the next one, until a replica takes over.
                 let is_short = now_us - absence.span.from_us < self.timeout_us.at(now_us);
                 let is_harmless =
@@ -291,6 +296,14 @@ impl Node {
             .last_mut()
             .filter(|last| !last.span.has_ended())
     }
+}
+
+fn is_missed(model: &ClusterModel<'_>, node: NodeNumber) -> bool {
+    let links = &model.connectivity;
+    !links.is_running(node)
+        || model.node(node).is_some_and(|now| {
+            Quorum::among(now.view.voting_masters(), |voter| links.is_cut(node, voter)).is_met()
+        })
 }
 
 /// The slots that a master owns in its own view.

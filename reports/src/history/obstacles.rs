@@ -122,7 +122,7 @@ impl History<'_> {
         } else if !log.challenges.during(absence.node, span).is_empty() {
             (!unfit.is_empty()).then_some(Obstacle::Replicas(unfit))
         } else if log.fail_marks.during(absence.node, span).is_empty() {
-            Some(self.why_not_marked(absence.node, span))
+            Some(self.why_not_marked(absence, span))
         } else {
             let masters = log.masters.at(until_us.saturating_sub(1));
             Some(if masters.quorum.is_met() {
@@ -133,7 +133,8 @@ impl History<'_> {
         }
     }
 
-    fn why_not_marked(&self, master: NodeNumber, span: Span) -> Obstacle {
+    fn why_not_marked(&self, absence: &Absence, span: Span) -> Obstacle {
+        let master = absence.node;
         let last_us = span.to_us.saturating_sub(1);
         let masters = self.elections.masters.at(last_us);
         let mut absences = self.nodes.absences(master).iter();
@@ -151,12 +152,32 @@ impl History<'_> {
         } else if !masters.quorum.is_met() {
             Obstacle::NoQuorum(masters)
         } else if span.length_us() > 2 * self.nodes.timeout_us(last_us) + NOTABLE_US
+            || !absence.is_missed
             || has_forgotten_voter()
         {
             Obstacle::NeverMarked
         } else {
             Obstacle::NotMarked
         }
+    }
+
+    /// The masters that cannot vote. One that has lost its node id counts until a replica replaces it.
+    pub(crate) fn missing_voters(&self, at_us: u64) -> Vec<NodeNumber> {
+        let owners = self.slots.owners(at_us).into_iter();
+        let absent = owners.filter(|voter| self.nodes.absence_at(*voter, at_us).is_some());
+        let displaced = self.nodes.absences_of_masters().filter(|absence| {
+            let from_us = absence.span.from_us;
+            let mut promotions = self.elections.promotions.iter();
+            absence.is_displaced
+                && from_us <= at_us
+                && !promotions.any(|won| won.replaces(absence.node, Span::new(from_us, at_us)))
+        });
+        let mut voters: Vec<_> = absent
+            .chain(displaced.map(|absence| absence.node))
+            .collect();
+        voters.sort_unstable();
+        voters.dedup();
+        voters
     }
 
     /// Why a failover took long.

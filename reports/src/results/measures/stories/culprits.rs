@@ -107,18 +107,9 @@ impl Group<'_> {
 
     /// Those of that time.
     pub(super) fn missing_voters(&self) -> Vec<NodeNumber> {
-        let Some((span, _)) = self.without_quorum() else {
-            return Vec::new();
-        };
-        let voters = self.history.slots.owners(span.from_us).into_iter();
-        voters
-            .filter(|voter| {
-                self.history
-                    .nodes
-                    .absence_at(*voter, span.from_us)
-                    .is_some()
-            })
-            .collect()
+        self.without_quorum().map_or_else(Vec::new, |(span, _)| {
+            self.history.missing_voters(span.from_us)
+        })
     }
 
     /// Those that did not vote for a replica that lost its election.
