@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use redrill::reports::measures::{Because, Story, StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::{Event, FaultKind};
+use redrill::sim::trace::Event;
 use redrill_node::Fact;
 
 use crate::edit::Edit;
@@ -187,12 +187,18 @@ impl Claim<'_> {
             events.any(|event| !event.because.is_empty() && event.at_ms < self.event.at_ms);
         let other = edit.run()?;
         let recurs = self.recurs(&other);
-        // Two steps can kill one node at once.
-        let mut faults = other.log.faults.iter();
-        let has_twin = faults.any(|fault| {
-            fault.at == self.event.at_ms
-                && matches!(fault.kind, FaultKind::Crash(_))
-                && fault.nodes[..] == self.nodes()
+        // Two steps can take one node out at once.
+        let mut twins = self
+            .run
+            .log
+            .faults
+            .iter()
+            .filter(|fault| fault.at == self.event.at_ms && fault.nodes[..] == self.nodes());
+        let has_twin = twins.any(|fault| {
+            self.story
+                .events
+                .iter()
+                .all(|event| event.step != fault.step)
         });
         Some(if recurs && (has_earlier_cause || has_twin) {
             Finding::Replaced
@@ -365,6 +371,8 @@ impl Claim<'_> {
                     .filter(|node| !self.nodes().contains(node))
                     .collect();
                 edit.spare(&others, None, at_ms)?;
+                // Its own bad links keep it from the voters too.
+                edit.drop_steps_with("loss = ");
             }
             _ => self.lacks_test(),
         }
