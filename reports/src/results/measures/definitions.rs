@@ -312,7 +312,13 @@ fn gaps(
     {
         // An outage can begin before the command that ends it, and still has only one gap.
         match timed(run, scope).position(|failover| answers(failover, outage)) {
-            Some(position) => gaps[position] = Some(longest),
+            Some(position) => {
+                let at_least = longest.at_least || gaps[position].is_some_and(|own| own.at_least);
+                gaps[position] = Some(Value {
+                    at_least,
+                    ..longest
+                });
+            }
             None => gaps.push(Some(longest)),
         }
     }
