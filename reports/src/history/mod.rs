@@ -16,6 +16,7 @@ mod nodes;
 mod obstacles;
 mod outages;
 mod part;
+pub(crate) mod replication;
 mod slots;
 mod status;
 mod time;

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
-use redrill_sim::trace::{Event, Evidence, NodeNumber, Phase, Record, Trace};
+use redrill_sim::trace::{Evidence, NodeNumber, Phase, Record, Trace};
 
 use super::stories::list;
 use super::{RunTimes, SideEffect, ms};
 use crate::history::NOTABLE_US;
+use crate::history::replication::{changes_replicas, replicated_masters};
 use crate::text::rough_time;
 
 #[derive(Debug, Default)]
@@ -128,35 +128,11 @@ pub fn exposure(trace: &Trace) -> Exposure {
     }
 }
 
-fn changes_replicas(model: &ClusterModel<'_>, event: &Event) -> bool {
-    let Event::Node { node, fact } = event else {
-        return matches!(
-            event,
-            Event::Process { .. } | Event::Phase { .. } | Event::Contact(_)
-        );
-    };
-    if let Fact::SlotsOwned { owner, .. } = fact {
-        // Each node records each move. In a large cluster, one look for all of them is enough.
-        return owner.and_then(|id| model.number(id)) == Some(*node);
-    }
-    matches!(
-        fact,
-        Fact::Role { .. }
-            | Fact::MasterLinkLost
-            | Fact::SyncStarted { .. }
-            | Fact::FullResyncDone { .. }
-            | Fact::PartialResyncDone { .. }
-    )
-}
-
 fn without_replica(model: &ClusterModel<'_>, unreachable: &BTreeSet<Pair>) -> BTreeSet<NodeNumber> {
-    let in_sync = model.running().filter(|(_, now)| now.master_link_up);
-    let protected: BTreeSet<NodeNumber> = in_sync
-        .filter_map(|(replica, now)| {
-            now.replica_of
-                .filter(|master| !unreachable.contains(&(replica, *master)))
-        })
-        .collect();
+    let protected: BTreeSet<NodeNumber> = replicated_masters(model, |replica, master| {
+        !unreachable.contains(&(replica, master))
+    })
+    .collect();
     let masters = model.running().filter(|(node, now)| {
         now.replica_of.is_none() && !protected.contains(node) && now.view.slots.owns_any(*node)
     });

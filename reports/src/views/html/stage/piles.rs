@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_node::Fact;
 use redrill_sim::checkers::{ClusterModel, LossCause, StepWrites};
 use redrill_sim::trace::{Event, Evidence, NodeNumber, Outcome};
 
 use super::lanes::losses;
 use super::network::Network;
 use super::notes::{Note, Notes, Topic};
+use crate::history::replication::{changes_replicas, replicated_masters};
 use crate::text::counted;
 use crate::views::html::RunReport;
 
@@ -100,7 +100,7 @@ impl Piles {
                 *count += 1;
                 pile.show(node, notes);
             }
-        } else if changes_replication(event) {
+        } else if changes_replicas(model, event) {
             self.update(model, network, notes);
         }
         for (node, count) in self.losses.remove(&index).unwrap_or_default() {
@@ -138,15 +138,8 @@ impl Piles {
         for master in &self.replicated {
             self.piles.entry(*master).or_default().replicated_us = model.now_us();
         }
-        let receiving = model
-            .nodes()
-            .filter(|(node, now)| now.master_link_up && model.connectivity.is_running(*node));
-        self.replicated = receiving
-            .filter_map(|(node, now)| {
-                now.replica_of
-                    .filter(|master| network.reaches(node, *master))
-            })
-            .collect();
+        self.replicated =
+            replicated_masters(model, |replica, master| network.reaches(replica, master)).collect();
         for (node, pile) in &mut self.piles {
             let is_replica = model
                 .node(*node)
@@ -174,20 +167,4 @@ impl Pile {
         });
         notes.set(node, Topic::Writes, note);
     }
-}
-
-const fn changes_replication(event: &Event) -> bool {
-    let Event::Node { fact, .. } = event else {
-        return matches!(
-            event,
-            Event::Process { .. } | Event::Contact(_) | Event::Phase { .. }
-        );
-    };
-    matches!(
-        fact,
-        Fact::Role { .. }
-            | Fact::MasterLinkLost
-            | Fact::FullResyncDone { .. }
-            | Fact::PartialResyncDone { .. }
-    )
 }
