@@ -15,6 +15,8 @@ pub(super) struct Log<'t> {
     formed_us: u64,
     /// For each node, the indexes of the records about its process, its role and its replication link.
     landmarks: BTreeMap<NodeNumber, Vec<usize>>,
+    /// The indexes of the records among which [`Self::twist`] looks.
+    twists: Vec<usize>,
 }
 
 impl<'t> Log<'t> {
@@ -23,12 +25,23 @@ impl<'t> Log<'t> {
             trace,
             formed_us: 0,
             landmarks: BTreeMap::new(),
+            twists: Vec::new(),
         };
         for (index, record) in trace.records.iter().enumerate() {
             if let Some(node) = node_of(&record.event).filter(|_| is_landmark(&record.event)) {
                 log.landmarks.entry(node).or_default().push(index);
             } else if record.event.begins(Phase::Disturb) {
                 log.formed_us = record.at_us;
+            } else if matches!(
+                record.event,
+                Event::DiskErased { .. }
+                    | Event::Node {
+                        fact: Fact::Fatal { .. },
+                        ..
+                    }
+            ) || record.event.supervised().is_some()
+            {
+                log.twists.push(index);
             }
         }
         log
@@ -150,13 +163,12 @@ impl<'t> Log<'t> {
 
     /// The first time in a span that a probe stopped a node, or that it ended itself or lost its files. No step says that.
     pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<StoryEvent> {
-        let first = self
-            .trace
-            .records
-            .partition_point(|record| record.at_us < span.from_us);
-        let mut during = (first..)
-            .zip(&self.trace.records[first..])
-            .take_while(|(_, record)| record.at_us < span.to_us);
+        let twists = self
+            .twists
+            .iter()
+            .map(|index| (*index, self.record(*index)));
+        let mut during =
+            twists.filter(|(_, record)| (span.from_us..span.to_us).contains(&record.at_us));
         during.find_map(|(index, record)| {
             let predicate = if matches!(record.event, Event::DiskErased { node } if node == master)
             {
