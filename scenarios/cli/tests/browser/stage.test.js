@@ -55,9 +55,9 @@ inLab("an outage opens its story, and Next steps through that", drill('at = "1s"
   await lab.page.locator(".story[open] button").first().click();
   assert.equal(await lab.words("#now"), "5.000 s");
   await lab.press("Next");
+  assert.match(await lab.card("m1"), /1 PFAIL, 2 needed/);
+  while ((await lab.card("m1")).includes("PFAIL")) await lab.press("Next");
   assert.match(await lab.words("#last-line"), /Marking node m1 as failing/);
-  await lab.goTo(parseFloat(await lab.words("#now")) - 0.002);
-  assert.match(await lab.card("m1"), /\d PFAIL, 2 needed/);
 });
 
 inLab("the selection can be healed, get a replica, and give slots away", SPLIT, async (lab) => {

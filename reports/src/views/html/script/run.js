@@ -58,12 +58,13 @@ export class RunView {
     this.player.load(this.data);
   }
 
-  /** The events of the open story, and outside its time the important ones of the log. */
+  /** The events of the open story, each new suspicion, and outside the story's time the important ones of the log. */
   #stops() {
     const told = this.#stories.times();
     const logged = this.#timeline.events().flatMap(({ important, time }) => (important ? Math.ceil(time / 1000) * 1000 : []));
     const others = logged.filter((us) => us < Math.min(...told) || us > Math.max(...told) + TOGETHER_US);
-    return [...told, ...others].sort((one, other) => one - other);
+    const suspicions = (this.data.moments?.notes ?? []).flatMap(([us, , topic, note]) => (topic === "suspected" && note ? Math.ceil(us / 1000) * 1000 : []));
+    return [...told, ...suspicions, ...others].sort((one, other) => one - other);
   }
 
   /** @param {number} us */
