@@ -17,7 +17,7 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>, layout: &Layout) -> O
         return None;
     }
     let mut change = Change::default();
-    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If the script stops, ask redrill again after that time.".to_owned());
+    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If they do, ask redrill again after that time.".to_owned());
     let spare = spare_replicas(imported);
     let mut names = IndexSet::new();
     let found = &imported.disagreements;
