@@ -56,7 +56,7 @@ impl Document {
         let read = files::checked(read)?;
         let file = drill.filter(|path| path.is_file());
         // Another file would decide the settings and scale the times, so no edit would do what it says.
-        let (text, file) = match read.merged() {
+        let (text, file) = match merged(&read) {
             Some(merged) => (merged, None),
             None => (read.text().replace("\r\n", "\n"), file),
         };
@@ -98,7 +98,7 @@ impl Document {
             self.servers.clone(),
         )
         .map_err(Rejection::Invalid)?;
-        Ok(read.merged().unwrap_or_else(|| drill.text.to_owned()))
+        Ok(merged(&read).unwrap_or_else(|| drill.text.to_owned()))
     }
 
     pub(super) const fn has_file(&self) -> bool {
@@ -168,4 +168,22 @@ impl Rejection {
             }
         }
     }
+}
+
+/// One text with all overrides, below the opening comment of the drill, which may no longer be true.
+fn merged(drill: &Drill) -> Option<String> {
+    let mut lines: Vec<_> = drill
+        .text()
+        .lines()
+        .take_while(|line| line.starts_with('#'))
+        .collect();
+    if !lines.is_empty() {
+        lines.insert(
+            0,
+            "# This comment is about the original drill, without your cluster and settings:\n#",
+        );
+    }
+    let keys = drill.merged()?;
+    lines.push(&keys);
+    Some(lines.join("\n"))
 }

@@ -69,6 +69,11 @@ fn a_drill_of_the_library_runs_on_the_cluster_of_the_command_line() {
             .text_of(&redrill::LibraryDrill::named("az-loss").unwrap())
             .unwrap();
         assert_eq!(
+            text.contains("about the original drill"),
+            cluster.is_some(),
+            "{text}"
+        );
+        assert_eq!(
             document
                 .parse(&text)
                 .unwrap()
