@@ -1,6 +1,8 @@
 // What a person can do with `report.html`, from a file and without a network.
 
 const assert = require("node:assert/strict");
+const { spawn } = require("node:child_process");
+const { once } = require("node:events");
 const { after, before, test } = require("node:test");
 const { Folder, RunPage, startBrowser } = require("./lab.js");
 
@@ -109,4 +111,16 @@ inReport("a search leaves only the log lines that contain its words", {}, async 
 
 inReport("a narrow page needs no scrolling to the side", { viewport: { width: 380, height: 800 } }, async (_, page) => {
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+});
+
+test("the lab shows an event log as its report", async () => {
+  const lab = spawn(process.env.REDRILL, ["lab", `${folder.path}/one/events.ndjson`]);
+  try {
+    const report = await new RunPage().open(browser, String(await once(lab.stdout, "data")).trim());
+    await report.goTo(12);
+    assert.match(await report.card("r1"), /^r1; master/);
+    await report.close();
+  } finally {
+    lab.kill("SIGINT");
+  }
 });
