@@ -104,3 +104,8 @@ inLab("Play stops where a repair is still accepted", drill('at = "2s", crash = [
 inLab("of many shards, the one with the outage keeps its row", { drill: `cluster.masters = 9\n${drill('at = "2s", crash = "m7"').drill}` }, async (lab) => {
   assert.deepEqual(await lab.page.locator(".shard .label b").allTextContents(), ["shard m1", "shard m2", "shard m7", "6 more shards"]);
 });
+
+inLab("bad links to all nodes are marked while they last", drill('at = "2s", degrade = { between = ["m1", "all"], loss = 0.1 }, for = "2s"'), async (lab) => {
+  assert.match(await cardAt(lab, 3, "m1"), /has a bad link/);
+  assert.doesNotMatch(await cardAt(lab, 5, "m1"), /bad link/);
+});

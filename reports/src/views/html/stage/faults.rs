@@ -28,16 +28,16 @@ impl Faults {
                 ..,
             ) => {
                 let Some(words) = words(fault) else { return };
-                // The targets of a fault of links are both of its ends, which can be all nodes.
-                let is_local = !fault.affects_links() || targets.nodes.len() <= 2.max(nodes / 2);
+                // The targets of a block are both of its ends. The next record tells them apart.
+                let nodes = if fault == FaultKind::BlockBusPort {
+                    Vec::new()
+                } else {
+                    targets.nodes.to_vec()
+                };
                 self.0.push(Active {
                     source,
                     words,
-                    nodes: if is_local {
-                        targets.nodes.to_vec()
-                    } else {
-                        Vec::new()
-                    },
+                    nodes,
                 });
             }
             (Some(FaultEvent::Ended(source)), ..) => {
@@ -78,7 +78,7 @@ const fn words(kind: FaultKind) -> Option<&'static str> {
     };
     match kind {
         BlockBusPort => Some("bus port blocked"),
-        Degrade => Some("bad links"),
+        Degrade => Some("has a bad link"),
         SlowDisk => Some("disk slow or hung"),
         FullDisk => Some("disk full"),
         Overload => Some("host overloaded"),
