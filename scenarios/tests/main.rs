@@ -12,6 +12,7 @@ mod addresses;
 mod advice;
 mod arbitrary_input;
 mod calibration;
+mod calm_runs;
 mod conformance;
 mod connections;
 mod false_alarms;

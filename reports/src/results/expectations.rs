@@ -161,15 +161,18 @@ pub(crate) fn evaluate_samples(
 ) -> EvaluatedExpectation<AnyMeasure> {
     let (measure, bound) = (expectation.measure, expectation.bound);
     let range = range(measure, expectation.statistic, runs);
-    let outcome = range.map_or(ExpectationOutcome::NotEnoughData, |(least, most)| {
-        let is_met = |result| holds(result, expectation.comparison, bound);
-        match (is_met(least), is_met(most)) {
-            (true, true) => ExpectationOutcome::Met,
-            // `==` can still be met between them.
-            (false, false) if !(least < bound && bound < most) => ExpectationOutcome::Missed,
-            _ => ExpectationOutcome::NotEnoughData,
-        }
-    });
+    let outcome = range.map_or_else(
+        || without_values(expectation, runs),
+        |(least, most)| {
+            let is_met = |result| holds(result, expectation.comparison, bound);
+            match (is_met(least), is_met(most)) {
+                (true, true) => ExpectationOutcome::Met,
+                // `==` can still be met between them.
+                (false, false) if !(least < bound && bound < most) => ExpectationOutcome::Missed,
+                _ => ExpectationOutcome::NotEnoughData,
+            }
+        },
+    );
     EvaluatedExpectation {
         text: expectation.text.clone(),
         line: expectation.line,
@@ -181,6 +184,16 @@ pub(crate) fn evaluate_samples(
         why_incomplete: runs.iter().find_map(|run| run.why_incomplete.clone()),
         samples: runs.iter().map(|run| run.values.len()).sum(),
         outcome,
+    }
+}
+
+/// An upper limit is met if nothing went wrong in any run.
+fn without_values(limit: &Expectation<AnyMeasure>, runs: &[Sample]) -> ExpectationOutcome {
+    let allows = |value| holds(value, limit.comparison, limit.bound);
+    if !runs.is_empty() && allows(0.0) && runs.iter().all(|run| run.ceiling.is_some_and(allows)) {
+        ExpectationOutcome::Met
+    } else {
+        ExpectationOutcome::NotEnoughData
     }
 }
 

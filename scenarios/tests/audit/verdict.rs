@@ -197,7 +197,8 @@ fn check_limit(run: &Run, limit: &Value) {
         },
         Some(true) => &["met"],
         Some(false) => &["missed"],
-        None => &["not-enough-data"],
+        None if has_bounds || !holds(0.0) => &["not-enough-data"],
+        None => without_values(run, measure, &holds),
     };
     let is_measured = value.map_or(limit["measured"].is_null(), |value| {
         same(value, number(&limit["measured"]))
@@ -209,6 +210,43 @@ fn check_limit(run: &Run, limit: &Value) {
         limit,
         value
     );
+}
+
+/// The outcomes that an upper limit may have. It must be met if the log shows that nothing went wrong.
+fn without_values(
+    run: &Run,
+    measure: &str,
+    holds: &dyn Fn(f64) -> bool,
+) -> &'static [&'static str] {
+    if !run.result.outages.is_empty() || !run.log.wins.is_empty() {
+        return &["not-enough-data"];
+    }
+    if !measure.ends_with("-gap") {
+        let is_per_event = measure.ends_with("-time") || measure.ends_with("-delay");
+        return if is_per_event {
+            &["met"]
+        } else {
+            &["not-enough-data"]
+        };
+    }
+    let mut own = run
+        .log
+        .operations
+        .iter()
+        .filter(|operation| {
+            operation.is_write == (measure == "write-gap")
+                && operation.span.from < run.log.drill().to
+        })
+        .peekable();
+    if own.peek().is_none() {
+        &["not-enough-data"]
+    } else if own
+        .all(|operation| operation.is_ok() && holds(operation.span.to - operation.span.from))
+    {
+        &["met"]
+    } else {
+        &["met", "not-enough-data"]
+    }
 }
 
 fn check_step_expectations(run: &Run) {

@@ -204,7 +204,7 @@ impl Measures {
 
     pub(crate) fn from_history(history: &History<'_>, findings: &Findings) -> Self {
         let mut measures = Self::without_subjects(history, findings);
-        subjects::add(&mut measures, history.trace, findings);
+        subjects::add(&mut measures, history, findings);
         measures
     }
 

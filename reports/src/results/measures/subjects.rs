@@ -28,6 +28,9 @@ pub(crate) struct Sample {
     pub(crate) why_incomplete: Option<String>,
     /// Of several programs, the one with the highest value.
     pub(crate) subject: Subject,
+    /// If nothing went wrong that would give a value: what none could have exceeded. Unlike a value, it lowers no median.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) ceiling: Option<f64>,
 }
 
 impl Sample {
@@ -61,6 +64,10 @@ impl Sample {
             self.subject = other.subject;
         }
         self.values.extend(other.values);
+        self.ceiling = self
+            .ceiling
+            .zip(other.ceiling)
+            .map(|(own, other)| own.max(other));
         self.why_incomplete = self.why_incomplete.or(other.why_incomplete);
         self
     }
@@ -72,6 +79,24 @@ impl Measures {
             values: self.values(measure),
             why_incomplete: self.why_incomplete(measure).map(str::to_owned),
             subject: Subject::default(),
+            ceiling: self.later().ceilings.get(&measure).copied(),
+        }
+    }
+
+    /// See [`Sample::ceiling`]. A client can wait without an outage, so that of a gap is the longest wait.
+    fn ceiling(
+        &self,
+        measure: AnyMeasure,
+        longest_wait: impl Fn(bool) -> Option<Length>,
+    ) -> Option<f64> {
+        let is_calm =
+            self.outages.is_empty() && self.failovers.is_empty() && self.values(measure).is_empty();
+        if !is_calm || measure.per() == Per::Run || self.why_incomplete(measure).is_some() {
+            return None;
+        }
+        match GAPS.into_iter().find(|(gap, _)| *gap == measure) {
+            Some((_, is_write)) => longest_wait(is_write).map(Length::ms),
+            None => Some(0.0),
         }
     }
 
@@ -85,7 +110,8 @@ impl Measures {
     }
 }
 
-pub(super) fn add(measures: &mut Measures, trace: &Trace, findings: &Findings) {
+pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Findings) {
+    let trace = history.trace;
     let mut parts = Parts {
         trace,
         findings,
@@ -98,6 +124,10 @@ pub(super) fn add(measures: &mut Measures, trace: &Trace, findings: &Findings) {
                 .later_mut()
                 .limited
                 .insert(limit.text.clone(), parts.sample(&limit, subject));
+        } else if let Some(ceiling) =
+            measures.ceiling(limit.measure, |is_write| history.longest_wait(is_write))
+        {
+            measures.later_mut().ceilings.insert(limit.measure, ceiling);
         }
         if measures.later().hidden_miss.is_none() {
             let together = measures.sample_for(limit.measure, &limit.text);
@@ -136,9 +166,9 @@ impl Parts<'_> {
             part.as_ref().map(|part| part.sample(limit, subject))
         };
         found.unwrap_or_else(|| Sample {
-            values: Vec::new(),
             why_incomplete: Some("no such client sent a command that it is about".to_owned()),
             subject: subject.clone(),
+            ..Sample::default()
         })
     }
 
@@ -268,6 +298,7 @@ impl MeasuredPart {
             ..self.measures.sample(limit.measure)
         };
         let wait = self.waits.get(&limit.measure).copied();
+        sample.ceiling = self.measures.ceiling(limit.measure, |_| wait);
         let longer =
             wait.filter(|wait| wait.ms() > sample.highest() && limit.statistic != Statistic::Count);
         // An ordinary latency decides a maximum, but would lower a median.

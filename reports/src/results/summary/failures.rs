@@ -264,7 +264,8 @@ fn missed_words(
 #[must_use]
 pub fn measured(evaluated: &EvaluatedExpectation<impl Copy + Into<AnyMeasure>>) -> String {
     let Some(value) = evaluated.measured else {
-        return "-".to_owned();
+        let is_met = evaluated.outcome == ExpectationOutcome::Met;
+        return if is_met { "none" } else { "-" }.to_owned();
     };
     let at_least = evaluated.at_least;
     Value { value, at_least }.words(evaluated.unit())
