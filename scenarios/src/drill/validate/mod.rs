@@ -275,6 +275,7 @@ pub(super) fn scenario(
             checker.check_operations(drill, &scenario);
         }
         report_limits(drill, &scenario, &mut checker);
+        warn_of_maxmemory(drill, &scenario, &mut checker);
     }
     Checked {
         scenario,
@@ -284,6 +285,25 @@ pub(super) fn scenario(
         server_lines: directives.server_lines,
         troubles,
         next_start,
+    }
+}
+
+fn warn_of_maxmemory(drill: &schema::Drill, scenario: &Scenario, checker: &mut Checker<'_, '_>) {
+    let mut limits = scenario
+        .cluster
+        .masters()
+        .map(|node| scenario.config_of(node).maxmemory_bytes);
+    if let Some(data) = &drill.data
+        && limits.any(|bytes| (1..=scenario.cold_bytes).contains(&bytes))
+    {
+        let warning = Draft::warning(
+            "data.size does not count for maxmemory",
+            data.span,
+            "a real shard of this size would evict keys, or refuse writes",
+        );
+        checker.diagnostics.add(
+            warning.help("to simulate a full shard, set a maxmemory that the clients' keys fill"),
+        );
     }
 }
 
