@@ -311,7 +311,7 @@ impl Page<'_> {
         today.unwrap_or_default() + &action
     }
 
-    /// Names every varied value: the result holds only for all of them together.
+    /// Names every varied value: they were judged together.
     fn change(&self, chosen: usize) -> String {
         let data = &self.sweep.data;
         let (mut commands, mut others) = (Vec::new(), Vec::new());
@@ -332,7 +332,7 @@ impl Page<'_> {
         match (commands.is_empty(), others.is_empty()) {
             (true, _) => format!("Change to {others}."),
             (false, true) => set,
-            (false, false) => format!("The result holds only with {others}. {set}"),
+            (false, false) => format!("This choice includes {others}. {set}"),
         }
     }
 }
