@@ -32,6 +32,9 @@ const SCALE: [f64; 2] = [100.0, 3_600_000.0];
 /// Neighbouring node-timeouts differ by at most this share.
 const PRECISION: f64 = 0.05;
 
+/// Node-timeouts as shares of a limit. Pauses and write gaps last for one to two node-timeouts, so these enclose the change.
+const LADDER: [f64; 7] = [0.25, 0.35, 0.45, 0.55, 0.7, 0.85, 1.1];
+
 /// Real servers are much slower, and get fewer.
 const SEEDS: u64 = 40;
 const SEEDS_WITH_SERVERS: u64 = 10;
@@ -234,20 +237,19 @@ impl Tuner {
                 Level::FewFail
             }
         };
-        // Pauses and write gaps are about as long as the node-timeout, or up to twice as long. So these enclose the change.
-        let ends = [limit_ms / 4.0, limit_ms * 1.1].map(|ms| self.scale.index_of(ms));
-        let lowest = rows.first().copied().unwrap_or(0);
-        let highest = rows.last().copied().unwrap_or(0);
-        let lowest_runs = bench.scouted(experiment as usize, &[self.scale.text(lowest)])?;
-        let is_enclosed = fits(&lowest_runs[0]) == (experiment == Experiment::Death);
-        let mut first = rows.clone();
-        if !is_enclosed {
-            // A very low timeout can tolerate a pause that a higher one does not.
-            let between = [0.5, 0.75].map(|share| self.scale.index_of(limit_ms * share));
-            first.insert(ends[0]);
-            first.extend(between.into_iter().filter(|index| *index < lowest));
+        // A very low timeout can tolerate a pause that a higher one does not. So we walk from the safe end to the first miss.
+        let mut shares = LADDER;
+        if experiment == Experiment::Pause {
+            shares.reverse();
         }
-        first.extend((ends[1] > highest).then_some(ends[1]));
+        let mut first = rows.clone();
+        for index in shares.map(|share| self.scale.index_of(limit_ms * share)) {
+            first.insert(index);
+            let runs = bench.scouted(experiment as usize, &[self.scale.text(index)])?;
+            if level(&runs[0]) == Level::FewFail {
+                break;
+            }
+        }
         bench.refine(experiment as usize, &self.scale, first, &level)
     }
 
