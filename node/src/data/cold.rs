@@ -47,6 +47,12 @@ impl DataSpeed {
         transfer_us(bytes, self.save_bytes_per_s)
     }
 
+    /// How long a fork blocks a node with this much data, µs.
+    #[must_use]
+    pub fn fork_time_us(&self, bytes: u64) -> u64 {
+        ((u128::from(bytes) * u128::from(self.fork_us_per_gib)) >> 30) as u64
+    }
+
     /// How long it takes until a replica has loaded a full copy of this much data, µs.
     #[must_use]
     pub fn copy_time_us(&self, bytes: u64) -> u64 {
@@ -82,8 +88,7 @@ pub(crate) fn send_time_us(data: &Data, keys: usize, cold_bytes: u64) -> u64 {
 
 /// Blocks the event loop for as long as a fork takes.
 pub(crate) fn fork(data: &mut Data) {
-    let per_gib = u128::from(data.config.data_speed.fork_us_per_gib);
-    let duration_us = ((u128::from(data.store.cold_bytes) * per_gib) >> 30) as u64;
+    let duration_us = data.config.data_speed.fork_time_us(data.store.cold_bytes);
     sleep(data, duration_us, SleepReason::Fork);
 }
 

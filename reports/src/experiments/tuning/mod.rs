@@ -41,6 +41,14 @@ pub struct Needs {
     pub resume_within_ms: Option<f64>,
 }
 
+/// A pause that follows from the drill.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct KnownPause {
+    /// The subject of a sentence.
+    pub what: String,
+    pub ms: f64,
+}
+
 /// What was tuned, and the runs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct TuningData {
@@ -59,6 +67,12 @@ pub struct TuningData {
     /// The masters that share their host with all such replicas.
     pub on_one_host: Vec<String>,
     pub needs: Needs,
+    /// It has taken the place of a shorter pause in `needs`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known_pause: Option<KnownPause>,
+    /// The faults of the drill that the runs leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<String>,
     #[serde(flatten)]
     pub trials: Trials,
 }

@@ -32,6 +32,8 @@ pub(crate) fn data(pause_ms: Option<f64>, resume_within_ms: Option<f64>) -> Tuni
         current_ms: Some(15_000),
         without_successor: Vec::new(),
         on_one_host: Vec::new(),
+        known_pause: None,
+        ignored: Vec::new(),
         needs: Needs {
             pause_ms,
             resume_within_ms,
@@ -183,5 +185,33 @@ fn a_run_that_measured_nothing_makes_its_figure_unknown_and_the_advice_undecided
         DrillOutcome::Inconclusive,
         &["1000 unknown", "did not form"],
         &["Take"],
+    );
+}
+
+#[test]
+fn the_pauses_of_a_drill_are_named_only_if_it_has_some() {
+    let said = [
+        "A fork stops a master for 3 s",
+        "ignore the drill's bad links",
+    ];
+    let known_pause = Some(KnownPause {
+        what: "A fork".to_owned(),
+        ms: 3000.0,
+    });
+    assert_says(
+        TuningData {
+            known_pause,
+            ignored: vec!["bad links".to_owned()],
+            ..usual()
+        },
+        DrillOutcome::Pass,
+        &said,
+        &[],
+    );
+    assert_says(
+        usual(),
+        DrillOutcome::Pass,
+        &[],
+        &["stops a master", "ignore"],
     );
 }

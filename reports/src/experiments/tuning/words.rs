@@ -138,7 +138,7 @@ impl Tuning {
 
     /// What the range does not cover.
     fn cautions(&self) -> Vec<Block> {
-        let mut cautions = Vec::new();
+        let mut cautions = self.of_drill();
         if let Some(timeout_ms) = self.data.probed_from_ms() {
             cautions.push(Block::sentence(format!(
                 "From {timeout_ms} on, the liveness probe stops a paused master before a replica takes over. Without an \
@@ -165,6 +165,18 @@ impl Tuning {
         }
         cautions.extend(self.second_elections());
         cautions
+    }
+
+    fn of_drill(&self) -> Vec<Block> {
+        let used = self.data.known_pause.iter().map(|pause| format!("{} stops a master for {}, so that is the pause to tolerate. If your hosts pause for longer, say so with --pause.", pause.what, bound(pause.ms, Unit::Time)));
+        let ignored = &self.data.ignored;
+        let ignored = (!ignored.is_empty()).then(|| {
+            format!(
+                "These runs ignore the drill's {}. `redrill sweep` includes them.",
+                list(ignored)
+            )
+        });
+        used.chain(ignored).map(Block::sentence).collect()
     }
 
     fn second_elections(&self) -> Option<Block> {

@@ -3,6 +3,7 @@
 
 mod drills;
 mod early_end;
+mod known_pauses;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,7 +12,7 @@ use redrill_reports::diagnostics::RealNames;
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::{
-    Experiment, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
+    Experiment, KnownPause, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
 };
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
@@ -56,6 +57,8 @@ pub struct TuningOptions {
 #[derive(Debug)]
 pub struct Tuner {
     drills: Drills,
+    known_pause: Option<KnownPause>,
+    ignored: Vec<String>,
     needs: Needs,
     cluster: Option<String>,
     current_ms: Option<u64>,
@@ -64,7 +67,7 @@ pub struct Tuner {
 }
 
 impl Tuner {
-    /// Takes only the cluster of the drill.
+    /// Takes the cluster of the drill, and the longest pause that it knows of.
     ///
     /// # Errors
     /// Why this cluster cannot be tuned.
@@ -99,9 +102,20 @@ impl Tuner {
             .seed_count(&seeds.all)
             .saturating_mul(USUAL_TRIALS);
         RUNS.check(trials).map_err(|error| error.to_string())?;
+        // Without --pause, a short fork must not pass for the longest pause of the hosts.
+        let least_ms = options.needs.pause_ms.unwrap_or(TIMEOUTS[0] as f64);
+        let known_pause = known_pauses::longest(scenario).filter(|pause| pause.ms > least_ms);
         Ok(Self {
             drills: Drills::new(&drill.layout(&[])?.with_real_names())?,
-            needs: options.needs,
+            needs: Needs {
+                pause_ms: known_pause
+                    .as_ref()
+                    .map(|pause| pause.ms)
+                    .or(options.needs.pause_ms),
+                ..options.needs
+            },
+            known_pause,
+            ignored: known_pauses::ignored(scenario),
             cluster: options.cluster,
             current_ms,
             scale,
@@ -157,6 +171,8 @@ impl Tuner {
             without_successor: self.drills.without_successor(),
             on_one_host: self.drills.on_one_host(),
             needs: self.needs,
+            known_pause: self.known_pause.clone(),
+            ignored: self.ignored.clone(),
             trials: bench.finish(lines),
         })))
     }
