@@ -1,5 +1,6 @@
 //! Tests sweeps and comparisons, from Rust and with the binary.
 
+mod ranges;
 mod records;
 mod trials;
 
