@@ -38,7 +38,7 @@ length = "uniform(20ms, 300ms)"
 
 /// The number of the simulation, and a few event logs that it writes.
 const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
-    19,
+    20,
     [
         (
             "redis-7.0",

@@ -71,3 +71,35 @@ fn pauses_that_do_harm_only_together_are_counted() {
          length = \"uniform(600ms, 800ms)\"",
     );
 }
+
+#[test]
+fn an_interval_covers_the_drift_of_the_masters_only_if_the_weather_depends_on_them() {
+    for (hosts, drifts) in [("m1", true), ("all", false), ("masters", false)] {
+        let text = drill(&format!(
+            "[[weather.pause]]\non = '{hosts}'\ncause = 'swap'\nrate = '1/day'\nlength = '5s'"
+        ));
+        let options = Options {
+            set: vec!["config.cluster-node-timeout=1000,1100".to_owned()],
+            seeds: Some(0..6),
+            ..Options::default()
+        };
+        let result = Sweep::parse(&text, &options)
+            .unwrap()
+            .run(&Default::default(), |_, _| Ok(()))
+            .unwrap();
+        let rate = result.statistics[0]
+            .measure(Measure::FalseFailovers)
+            .unwrap()
+            .per_day
+            .unwrap();
+        // Only the first pause of m1 meets a master.
+        assert_eq!(rate.low < 0.01, drifts, "{hosts}: {rate:?}");
+        assert!(rate.estimate > 0.9, "{hosts}: {rate:?}");
+        let printed = redrill::reports::sweep::table::render(&result, false);
+        assert_eq!(
+            printed.contains("Failovers move the masters"),
+            drifts,
+            "{printed}"
+        );
+    }
+}

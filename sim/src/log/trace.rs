@@ -51,7 +51,7 @@ pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs or what a measure counts: a test
 /// (`scenarios/tests/simulation.rs`) says when. 1 and 2 are the simulations of versions 0.1 and 0.2.
-pub const SIMULATION: u32 = 19;
+pub const SIMULATION: u32 = 20;
 
 /// [`Header::world`] of a log that was concluded from the logs of real servers. It is only a name: ask
 /// [`Header::has`] what a log can show.

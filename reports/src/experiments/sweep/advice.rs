@@ -9,7 +9,7 @@ use super::record::{RecordEvidence, is_too_short, limits_false_failovers, node_t
 use super::statistics::{MeasureStatistics, Statistics};
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
-use super::weather_runs::by_seed;
+use super::weather_runs::{by_seed, rates};
 use super::{Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts};
 use crate::results::summary::measures_of;
 
@@ -136,11 +136,20 @@ fn judge(
         Judged::NOT_TESTED
     } else if data.has_yearly_rates && goal.statistic == GoalStatistic::PerDay {
         let seeds = by_seed(&configuration.runs).len();
-        goal.judge_rate(
-            values.as_ref().and_then(MeasureStatistics::rate),
-            seeds,
-            independence,
-        )
+        let judge = |rate| goal.judge_rate(rate, seeds, independence);
+        let whole = judge(values.as_ref().and_then(MeasureStatistics::rate));
+        // An objective must hold wherever the masters are. So one placement that misses it decides, however wide the interval is.
+        let each = goal
+            .measure
+            .released()
+            .and_then(|measure| rates(measure, data, &configuration.runs));
+        let mut each = each
+            .into_iter()
+            .filter(|[first, later]| first != later)
+            .flatten()
+            .map(|rate| judge(Some(rate)));
+        each.find(|one| one.judgement == Judgement::Missed)
+            .unwrap_or(whole)
     } else {
         goal.judge(&measures, independence)
     };

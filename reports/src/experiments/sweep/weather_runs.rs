@@ -191,50 +191,97 @@ pub(super) fn by_seed(runs: &[RunSummary]) -> Vec<&[WeatherRun]> {
     seeds.map(|run| run.weather_runs.as_slice()).collect()
 }
 
+pub(super) fn after_drift(run: &RunSummary) -> Option<&[WeatherRun]> {
+    run.measures
+        .as_ref()?
+        .later()
+        .weather_after_drift
+        .as_deref()
+}
+
+/// With the placement of the drill, and after the masters have drifted.
+pub(super) type Rates = [PerDay; 2];
+
 /// `value` is `None` for a run whose fault cannot change it.
-fn of_weather(runs: &[RunSummary], value: impl Fn(&WeatherRun) -> Option<f64>) -> Estimate {
+fn of_weather(
+    runs: &[RunSummary],
+    value: impl Fn(&WeatherRun) -> Option<f64>,
+    per_day: impl Fn(Estimate) -> PerDay,
+) -> Rates {
     let draws = |runs: &[WeatherRun]| {
-        let draws = runs
-            .iter()
-            .filter_map(|run| Some(Draw::new(run.per_year, value(run)?)));
-        draws.collect()
+        runs.iter()
+            .filter_map(|run| Some(Draw::new(run.per_year, value(run)?)))
+            .collect()
     };
-    Estimate::of(&by_seed(runs).into_iter().map(draws).collect::<Vec<_>>())
+    let rate = |seeds: Vec<_>| {
+        per_day(Estimate::of(
+            &seeds.into_iter().map(draws).collect::<Vec<_>>(),
+        ))
+    };
+    let counts = samples_weather(runs);
+    let seeds = runs.iter().filter(|run| counts(run));
+    let later = rate(
+        seeds
+            .map(|run| after_drift(run).unwrap_or(&run.weather_runs))
+            .collect(),
+    );
+    [rate(by_seed(runs)), later]
+}
+
+/// The first estimate, with an interval for both.
+fn covering([first, later]: Rates) -> PerDay {
+    PerDay {
+        low: first.low.min(later.low),
+        // Only runs that saw no harm have no upper bound.
+        high: first
+            .high
+            .map(|high| later.high.map_or(high, |other| high.max(other))),
+        ..first
+    }
 }
 
 /// The rate of a measure per cluster and day. `None` if it does not add up, or if the drill has nothing
 /// that could cause it. Real failures count as
 /// often as the user says, and the weather as often as the drill says.
 pub(super) fn rate(measure: Measure, data: &SweepData, runs: &[RunSummary]) -> Option<PerDay> {
+    rates(measure, data, runs).map(covering)
+}
+
+pub(super) fn rates(measure: Measure, data: &SweepData, runs: &[RunSummary]) -> Option<Rates> {
     Harm::default().value(measure)?;
     let needs_weather = matches!(measure, Measure::FalseFailovers | Measure::Mistakes);
     if needs_weather && !data.has_weather {
         return None;
     }
-    let mut found = of_weather(runs, |run| {
+    let value = |run: &WeatherRun| {
         let value = run.harm.unwrap_or_default().value(measure);
         value.filter(|_| run.can_change(measure))
-    });
+    };
     let measured = || runs.iter().filter_map(|run| run.measures.as_ref());
     let failed = measured().map(failures).sum::<usize>();
-    if failed > 0 {
+    let of_failures = (failed > 0).then(|| {
         let weight = data.failures_per_year * measured().count() as f64 / failed as f64;
         let draw = |run| vec![Draw::new(weight, of_real_failures(measure, run))];
-        let of_failures = Estimate::of(&measured().map(draw).collect::<Vec<_>>());
+        Estimate::of(&measured().map(draw).collect::<Vec<_>>())
+    });
+    Some(of_weather(runs, value, |found| {
         // A real failure is no reason to replace another master. If none did, its bound would hide a low rate of the weather.
-        if !needs_weather || of_failures.has_events() || !found.has_events() {
-            found = found.plus(of_failures);
-        }
-    }
-    let is_count = measure.unit() == Unit::Number;
-    Some(found.per_day(is_count, recorded_years(data)))
+        let added =
+            of_failures.filter(|added| !needs_weather || added.has_events() || !found.has_events());
+        added
+            .map_or(found, |added| found.plus(added))
+            .per_day(measure.unit() == Unit::Number, recorded_years(data))
+    }))
 }
 
 /// For how long per day a shard takes no writes because of faults that end without a failover, ms.
 pub(super) fn pause_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
-    let found = of_weather(runs, |run| Some(run.harm.unwrap_or_default().pause_ms));
+    let rate = covering(of_weather(
+        runs,
+        |run| Some(run.harm.unwrap_or_default().pause_ms),
+        |found| found.per_day(false, recorded_years(data)),
+    ));
     // With few seeds, a rare fault may have had no run at all. So nothing observed is no proof.
-    let rate = found.per_day(false, recorded_years(data));
     let high = rate.high.filter(|_| rate.amount > 0.0);
     PerDay { high, ..rate }
 }
@@ -242,10 +289,10 @@ pub(super) fn pause_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
 /// How often per day something happens that loses writes, however many.
 pub(super) fn loss_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
     let happened = |lost: u64| f64::from(u8::from(lost > 0));
-    let found = of_weather(runs, |run| {
+    let value = |run: &WeatherRun| {
         let lost = happened(run.harm.unwrap_or_default().lost_acked_writes);
         run.can_change(Measure::LostAckedWrites).then_some(lost)
-    });
+    };
     let measured = runs.iter().filter_map(|run| run.measures.as_ref());
     let draw = |run: &Measures| {
         vec![Draw::new(
@@ -254,7 +301,9 @@ pub(super) fn loss_rate(data: &SweepData, runs: &[RunSummary]) -> PerDay {
         )]
     };
     let of_failures = Estimate::of(&measured.map(draw).collect::<Vec<_>>());
-    found.plus(of_failures).per_day(true, recorded_years(data))
+    covering(of_weather(runs, value, |found| {
+        found.plus(of_failures).per_day(true, recorded_years(data))
+    }))
 }
 
 fn recorded_years(data: &SweepData) -> Option<f64> {

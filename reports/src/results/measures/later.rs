@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::stale_reads::StaleReads;
 use super::{Measures, Sample, Story, Tally};
+use crate::results::summary::weather_run::WeatherRun;
 
 /// In JSON, these are fields of the run. `None` means unknown, as in the results of older releases.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -32,6 +33,9 @@ pub(crate) struct LaterValues {
     pub(super) stories: Vec<Story>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) replaced_after_pauses_ms: Vec<f64>,
+    /// In a sweep: the runs of the weather once more, after failovers have moved the masters. `None`: that changes nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) weather_after_drift: Option<Vec<WeatherRun>>,
 }
 
 impl Measures {
@@ -44,6 +48,11 @@ impl Measures {
     #[doc(hidden)]
     pub const fn stories_mut(&mut self) -> &mut Vec<Story> {
         &mut self.later_mut().stories
+    }
+
+    #[doc(hidden)]
+    pub const fn weather_after_drift_mut(&mut self) -> &mut Option<Vec<WeatherRun>> {
+        &mut self.later_mut().weather_after_drift
     }
 
     /// For how long each master was away that was replaced although it had only paused, or had not failed.

@@ -221,6 +221,12 @@ impl Sweep {
             }
             if wanted.with_weather {
                 summary.weather_runs = planned.risks.run(&planned.scenario, seed, self.world)?;
+                if let Some(measures) = &mut summary.measures {
+                    *measures.weather_after_drift_mut() =
+                        planned
+                            .risks
+                            .run_after_drift(&planned.scenario, seed, self.world)?;
+                }
             }
             Ok(summary)
         });

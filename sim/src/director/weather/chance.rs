@@ -156,6 +156,14 @@ impl Source {
         }
     }
 
+    /// One for each host or zone. A recording has none.
+    pub(super) fn drawn_actions(&self) -> &[WeatherAction] {
+        match self.lengths {
+            Lengths::Drawn(_) => &self.actions,
+            Lengths::Recorded(_) => &[],
+        }
+    }
+
     /// The median length, µs.
     #[must_use]
     pub fn median_us(&self) -> u64 {

@@ -43,7 +43,7 @@ pub fn silence_us(scenario: &Scenario, fault: &WeatherFault) -> u64 {
     }
 }
 
-fn effect(scenario: &Scenario, action: WeatherAction) -> Option<Effect> {
+pub(super) fn effect(scenario: &Scenario, action: WeatherAction) -> Option<Effect> {
     Some(action.occurrence(scenario)?.action.effect())
 }
 

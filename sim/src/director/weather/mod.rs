@@ -9,6 +9,7 @@
 
 mod chance;
 mod draw;
+mod drift;
 mod entries;
 mod extra;
 mod replay;
@@ -19,6 +20,8 @@ use std::collections::BTreeMap;
 
 pub use chance::{Chosen, Source};
 pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, draw};
+#[doc(hidden)]
+pub use drift::drifted;
 pub use extra::{blocked_us, can_isolate, silence_us};
 
 use super::{Begun, Director, Due, Ending, Stage};

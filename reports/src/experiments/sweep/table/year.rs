@@ -4,6 +4,7 @@ use super::recommendation::number;
 use super::{NONE, Page};
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::total::Cost;
+use crate::experiments::sweep::weather_runs::after_drift;
 use crate::experiments::sweep::{Sweep, Total};
 use crate::results::measures::{Measures, Value};
 use crate::text::counted;
@@ -100,6 +101,14 @@ impl Page<'_> {
                 number(failures)
             ),
         };
+        let mut runs = data
+            .configurations
+            .iter()
+            .flat_map(|configuration| &configuration.runs);
+        if runs.any(|run| after_drift(run).is_some()) {
+            self.line("  Failovers move the masters, and this weather depends on where they are. The estimates are for the \
+                 drill's placement. The intervals also cover a year in which nobody moves them back.");
+        }
         self.line(&format!(
             "  One year{failures}, with 95 % intervals. A shard takes no writes in real and false failovers, \
              and in pauses of 1 s or more that end without one:"

@@ -56,6 +56,9 @@ const SETTLES_WITHOUT_ELECTION_US: u64 = 2_000_000;
 /// What a configuration can suffer from the weather.
 #[derive(Clone, Debug)]
 pub(super) struct Risks {
+    /// As the drill has them.
+    written: Vec<Source>,
+    /// Divided by the roles of their hosts.
     sources: Vec<Source>,
     groups: Vec<Group>,
     window_us: u64,
@@ -71,14 +74,15 @@ struct Sample<'a> {
 
 impl Risks {
     pub(super) fn of(scenario: &Scenario) -> Self {
-        let sources = Source::all(scenario);
-        let usual_us = sources.iter().map(Source::median_us).max().unwrap_or(0);
-        let sources: Vec<Source> = sources
+        let written = Source::all(scenario);
+        let usual_us = written.iter().map(Source::median_us).max().unwrap_or(0);
+        let sources: Vec<Source> = written
             .iter()
             .flat_map(|source| source.by_role(scenario))
             .collect();
         Self {
             groups: Group::all(scenario, &sources),
+            written,
             sources,
             window_us: usual_us.saturating_mul(3).clamp(WINDOW_US.0, WINDOW_US.1),
         }
@@ -144,6 +148,19 @@ impl Risks {
             runs.push(WeatherRun::new(WeatherRunKind::Short, 0.0));
         }
         Ok(runs)
+    }
+
+    /// The same after the masters have [drifted](weather::drifted). `None` if that changes nothing.
+    pub(super) fn run_after_drift(
+        &self,
+        scenario: &Scenario,
+        seed: u64,
+        world: WorldKind,
+    ) -> Result<Option<Vec<WeatherRun>>, RunError> {
+        let later = weather::drifted(scenario, &self.written, seed);
+        later
+            .map(|later| Self::of(&later).run(&later, seed, world))
+            .transpose()
     }
 
     /// One run with a fault above the breaking point, and one with a fault below it.
