@@ -58,6 +58,8 @@ inLab("an outage opens its story, and Next steps through that", drill('at = "1s"
   assert.match(await lab.card("m1"), /1 PFAIL, 2 needed/);
   while ((await lab.card("m1")).includes("PFAIL")) await lab.press("Next");
   assert.match(await lab.words("#last-line"), /Marking node m1 as failing/);
+  await lab.press("Next");
+  assert.match(await lab.card("r1"), /0 votes, 2 needed/);
 });
 
 inLab("the selection can be healed, get a replica, and give slots away", SPLIT, async (lab) => {

@@ -58,13 +58,14 @@ export class RunView {
     this.player.load(this.data);
   }
 
-  /** The events of the open story, each new suspicion, and outside the story's time the important ones of the log. */
+  /** The events of the open story, each suspicion and vote, and outside the story's time the important ones of the log. */
   #stops() {
     const told = this.#stories.times();
-    const logged = this.#timeline.events().flatMap(({ important, time }) => (important ? Math.ceil(time / 1000) * 1000 : []));
+    const logged = this.#timeline.events().flatMap(({ important, time }) => (important ? time : []));
     const others = logged.filter((us) => us < Math.min(...told) || us > Math.max(...told) + TOGETHER_US);
-    const suspicions = (this.data.moments?.notes ?? []).flatMap(([us, , topic, note]) => (topic === "suspected" && note ? Math.ceil(us / 1000) * 1000 : []));
-    return [...told, ...suspicions, ...others].sort((one, other) => one - other);
+    const { notes = [], elections = [] } = this.data.moments ?? {};
+    const counts = [...notes.filter(([, , topic, note]) => topic === "suspected" && note), ...elections].map(([us]) => us);
+    return [...told, ...counts, ...others].map((us) => Math.ceil(us / 1000) * 1000).sort((one, other) => one - other);
   }
 
   /** @param {number} us */
