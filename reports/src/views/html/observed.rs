@@ -1,5 +1,6 @@
 //! What an operator would see of a run: the errors of the clients, and the logs of the servers.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
@@ -103,8 +104,11 @@ impl Observed {
         for (error, count) in recent.iter().flat_map(|second| &second.failed) {
             *errors.entry(error).or_insert(0) += count;
         }
+        let mut errors: Vec<_> = errors.into_iter().collect();
+        errors.sort_by_key(|(_, count)| Reverse(*count));
         html! {
-            @if !recent.is_empty() { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "operation")) " succeeded." } }
+            @if recent.is_empty() { li { "Something will fail. Press Play, watch the errors and the logs, and use the console if you must." } }
+            @else { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "operation")) " succeeded." } }
             @for ((error, node), count) in errors {
                 li.invalid { (grouped(count)) " × " (error) @if let Some(name) = self.name(*node) { " at " (name) } }
             }

@@ -59,8 +59,10 @@ export class GameDay {
     if (!game || game.nowMs >= game.endMs) this.#run(false);
     if (!game) return;
     find("game-title", HTMLElement).textContent = `Game ${game.number}`;
+    // The clock waits for the run, so that old errors never stand under a new time.
+    if (!game.observed) return;
     find("clock", HTMLOutputElement).value = `${(game.nowMs / 1000).toFixed(1)} s of ${game.endMs / 1000} s`;
-    if (game.observed) showObserved(game.observed, game.endMs / 1000);
+    showObserved(game.observed, game.endMs / 1000);
   }
 
   /** @param {boolean} runs */
