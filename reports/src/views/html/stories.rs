@@ -5,6 +5,7 @@ use maud::{Markup, html};
 use super::RunReport;
 use crate::results::measures::{Story, StoryEvent};
 use crate::results::summary::Assessment;
+use crate::text::rough_time;
 
 /// So many more appear only when their outage is clicked.
 const MOST_HIDDEN: usize = 200;
@@ -50,7 +51,12 @@ pub(super) fn of_run(assessment: &Assessment<'_>, run: &RunReport<'_>) -> Markup
                 details.story name="story" data-story=(key(story)) hidden { summary { (story.title) "." } (events(story, &time)) }
             }
             @for text in further { p { (text) } }
-            @if lines.is_empty() { p.note { "This run has nothing to explain." } }
+            @if lines.is_empty() {
+                @for failover in &run.measures.failovers {
+                    p { (failover.promoted) " took over from " (failover.node) " within " (rough_time(failover.won_ms)) "." }
+                }
+                p.note { "There is no outage or loss to explain." }
+            }
         }
     }
 }
