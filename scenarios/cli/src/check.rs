@@ -134,7 +134,7 @@ fn imported(
     let drill = NamedTempFile::with_suffix(".toml")
         .or_exit(Exit::Usage)?
         .into_temp_path();
-    files::write_text(&drill, text).or_exit(Exit::Usage)?;
+    files::write_named(&drill, text).or_exit(Exit::Usage)?;
     Ok(Some(Imported {
         import,
         drill,

@@ -20,9 +20,10 @@ use redrill::sim::trace_io;
 use redrill::sim::words::list;
 use redrill::{Drill, FinishedRun};
 use redrill_node::ServerVersion;
+use tempfile::NamedTempFile;
 
 use super::output::Styled;
-use super::{Exit, changes, output};
+use super::{Exit, changes, output, own_files};
 
 /// Reads a drill file with the overrides of `--engine` and `--set`, and prints its errors and warnings.
 ///
@@ -126,7 +127,9 @@ fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
 /// A message that names the file.
 pub(crate) fn write_log(trace: &Trace, folder: &Path) -> Result<(), String> {
     let log = folder.join("events.ndjson");
-    replace(&log, |file| trace_io::write(trace, BufWriter::new(file)))
+    replace(&log, own_files::claim, &|file| {
+        trace_io::write(trace, BufWriter::new(file))
+    })
 }
 
 /// Writes `report.html` about many seeds. `worst` is the run whose timeline it shows.
@@ -280,13 +283,21 @@ pub(crate) fn timeline(trace: &Trace) -> Styled {
     })
 }
 
-/// Writes a text file. Creates its folder.
+/// Writes a text file, unless one is there that is [not ours](own_files). Creates its folder.
 ///
 /// # Errors
 /// A message that names the file.
 pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), String> {
     create_folder(path.parent().unwrap_or(Path::new("")))?;
     write(path, text.as_bytes())
+}
+
+/// Writes a file that the user has named, whatever is there.
+pub(crate) fn write_named(path: &Path, text: &str) -> Result<(), String> {
+    create_folder(path.parent().unwrap_or(Path::new("")))?;
+    replace(path, |_, _| Ok(()), &|mut file| {
+        file.write_all(text.as_bytes())
+    })
 }
 
 /// Writes a file for `sh`, and makes it executable if the file system can.
@@ -348,12 +359,16 @@ pub(crate) fn write_json(
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    replace(path, |mut file| file.write_all(bytes))
+    replace(path, own_files::claim, &|mut file| file.write_all(bytes))
 }
 
 /// Replaces a file atomically: an interrupt or a full disk leaves the old file, never a part of the new one. We write
 /// directly to links, to devices such as /dev/stdout, and in folders that allow no new file.
-fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> Result<(), String> {
+fn replace(
+    path: &Path,
+    claim: fn(&Path, &Path) -> io::Result<()>,
+    fill: &dyn Fn(&File) -> io::Result<()>,
+) -> Result<(), String> {
     let is_special = path.symlink_metadata().is_ok_and(|old| !old.is_file());
     let folder = path.parent().filter(|_| !is_special);
     let create = |folder| {
@@ -361,9 +376,14 @@ fn replace(path: &Path, fill: impl FnOnce(&File) -> io::Result<()>) -> Result<()
             .make_in(folder, |new| File::create_new(new))
             .ok()
     };
+    let prepare = |new: &NamedTempFile| fill(new.as_file()).and_then(|()| claim(path, new.path()));
+    let directly = || fill(&File::create(path)?);
     let written = match folder.and_then(create) {
-        Some(new) => fill(new.as_file()).and_then(|()| Ok(new.into_temp_path().persist(path)?)),
-        None => File::create(path).and_then(|file| fill(&file)),
+        Some(new) => prepare(&new).and_then(|()| Ok(new.into_temp_path().persist(path)?)),
+        None if path.is_file() => NamedTempFile::new()
+            .and_then(|new| prepare(&new))
+            .and_then(|()| directly()),
+        None => directly(),
     };
     written.map_err(|error| cannot_write(path, &error))
 }

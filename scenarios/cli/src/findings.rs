@@ -92,7 +92,7 @@ pub(crate) fn findings(arguments: &FindingsArguments) -> Result<Exit, Exit> {
     progress.finish_and_clear();
     let mut exit = output::print_as(arguments.format, &results, || results.text());
     if let Some(file) = &arguments.markdown {
-        let written = files::write_text(file, &results.markdown()).map(|()| String::new());
+        let written = files::write_named(file, &results.markdown()).map(|()| String::new());
         exit = exit.max(output::print_result(written, Exit::Usage));
     }
     let mut shares = results.findings.iter().flat_map(|it| &it.shares).flatten();

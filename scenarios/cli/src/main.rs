@@ -25,6 +25,7 @@ mod memory;
 mod merge;
 mod museum;
 mod output;
+mod own_files;
 mod record;
 mod rehearse;
 mod replay;

@@ -21,7 +21,7 @@ use redrill::sim::words::list;
 
 use super::import::{Import, SourceArguments};
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, interrupt, kubernetes, output, scripts, secrets};
+use super::{Exit, Format, files, interrupt, kubernetes, output, own_files, scripts, secrets};
 use crate::exit::OrExit;
 use crate::output::ViewArguments;
 
@@ -219,7 +219,7 @@ fn write(arguments: &RehearseArguments, finished: &Finished, now_s: u64) -> Resu
     // Without a plan, remove the script that an earlier rehearsal left.
     match rehearsal.script() {
         Some(script) => files::write_script(&arguments.out.join(PLAN_SCRIPT), &script)?,
-        None => drop(std::fs::remove_file(arguments.out.join(PLAN_SCRIPT))),
+        None => own_files::remove(&arguments.out.join(PLAN_SCRIPT)),
     }
     scripts::write_numbered(&arguments.out, SCRIPT_STEM, &finished.scripts)?;
     finished

@@ -248,7 +248,7 @@ impl RunCollector<'_> {
             self.collect_error(files::write_run(ended, folder));
         }
         if let (Some(path), Some(trace)) = (self.perfetto, ended.trace) {
-            self.collect_error(files::write_text(path, &perfetto::json(trace)));
+            self.collect_error(files::write_named(path, &perfetto::json(trace)));
         }
         if let (true, Some(trace)) = (self.timeline, ended.trace) {
             let seed = ended.summary.seed;
@@ -375,7 +375,7 @@ fn report(
 fn write_for_ci(arguments: &RunArguments, summary: &Summary) -> Result<(), String> {
     if let Some(path) = &arguments.junit {
         let junit = summary.junit().map_err(|error| error.to_string())?;
-        files::write_text(path, &junit)?;
+        files::write_named(path, &junit)?;
     }
     match &arguments.markdown {
         Some(path) => files::append_text(path, &summary.markdown()),

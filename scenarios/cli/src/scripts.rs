@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::internal::{Examined, Scripts};
 
-use crate::{files, output};
+use crate::{files, output, own_files};
 
 /// For the commands that have no folder of their own.
 pub(crate) const REPAIR_FOLDER: &str = "redrill-out/repair";
@@ -20,10 +20,9 @@ pub(crate) fn write_numbered(
     for (path, script) in written.iter().zip(scripts) {
         files::write_script(path, script.as_ref())?;
     }
-    while paths
-        .next()
-        .is_some_and(|stale| std::fs::remove_file(stale).is_ok())
-    {}
+    paths
+        .take_while(|stale| stale.exists())
+        .for_each(|stale| own_files::remove(&stale));
     Ok(written)
 }
 

@@ -114,7 +114,7 @@ fn run(
 ) -> Result<HuntReport, String> {
     let out = arguments.out.join("baseline");
     // If the other build fails, we must not read the result of an earlier hunt.
-    let _ = std::fs::remove_file(out.join("hunt.json"));
+    crate::own_files::remove(&out.join("hunt.json"));
     let mut command = Command::new(old);
     command.arg("hunt").args(&arguments.drill);
     command.args(["--seeds", &format!("{}..{}", seeds.start, seeds.end)]);

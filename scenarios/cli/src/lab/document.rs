@@ -141,7 +141,7 @@ impl Document {
         } else {
             text.to_owned()
         };
-        files::write_text(&self.path, &written)?;
+        files::write_named(&self.path, &written)?;
         // Some file systems have no permissions.
         let _ = std::fs::set_permissions(&self.path, permissions);
         self.on_disk = Some(written.into_bytes());
