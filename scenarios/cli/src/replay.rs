@@ -20,8 +20,8 @@ pub(crate) struct ReplayArguments {
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Tell what happened to the writes to this key.
-    #[arg(long)]
-    key: Option<String>,
+    #[arg(long, value_name = "KEY")]
+    story: Option<String>,
     /// Print the timeline.
     #[arg(long)]
     timeline: bool,
@@ -38,7 +38,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let written = Mutex::new(Ok(()));
     let story = OnceLock::new();
     let outcome = redrill::replay(&trace, &command, &|run| {
-        story.get_or_init(|| run.story_of_key(arguments.key.as_ref()?));
+        story.get_or_init(|| run.story_of_key(arguments.story.as_ref()?));
         if let (Some(folder), Ok(mut written)) = (folder, written.lock()) {
             *written = files::write_run(run, folder);
         }

@@ -69,8 +69,8 @@ pub(crate) struct RunArguments {
     #[arg(long)]
     what_helps: bool,
     /// Tell what happened to the writes to this key.
-    #[arg(long, conflicts_with = "seeds")]
-    key: Option<String>,
+    #[arg(long, value_name = "KEY", conflicts_with = "seeds")]
+    story: Option<String>,
     /// Print the timeline of each run.
     #[arg(long)]
     timeline: bool,
@@ -120,7 +120,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
         folder: folder.as_deref(),
         is_single,
         timeline: arguments.timeline,
-        key: arguments.key.as_deref(),
+        key: arguments.story.as_deref(),
         perfetto: arguments.perfetto.as_deref(),
         progress: progress(seeds.end - seeds.start, is_single),
         collected: Mutex::default(),
