@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::{ImportError, RealCluster, ZoneRule};
+use redrill::import::ZoneRule;
 use redrill::internal::rehearsal::Survival;
 use redrill::reports::diagnostics::{Answer, Block, Screen, Section, Severity, codes};
 use redrill::sim::RunError;
@@ -12,6 +12,7 @@ use redrill_node::ServerVersion;
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{Exit, changes, files, output};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::import::{self, Import, SourceArguments};
@@ -23,14 +24,12 @@ use crate::servers::ServerArguments;
 /// Validate drills, and describe what a run will do.
 #[derive(Debug, clap::Args)]
 pub(crate) struct CheckArguments {
-    /// The drills: files, or names from `redrill drills`. A list of nodes, such as the output of CLUSTER NODES, is
+    /// The drills: files, or names from `redrill drills`. HOST:PORT, or a list such as the output of CLUSTER NODES, is
     /// imported first; - reads one from standard input.
-    #[arg(required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    #[arg(id = "source", required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drills: Vec<PathBuf>,
-    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Step times and limits
-    /// are scaled to its node-timeout.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The settings for a list of nodes, as in import.
     #[arg(long, value_name = "redis.conf")]
     config: Vec<PathBuf>,
@@ -58,7 +57,7 @@ pub(crate) struct CheckArguments {
 pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
     let mut exit = Exit::Pass;
     let changes = changes(
-        arguments.cluster.as_deref(),
+        arguments.cluster.file.as_deref(),
         arguments.engine,
         &arguments.set,
     );
@@ -98,18 +97,15 @@ fn imported(
     path: &Path,
     index: usize,
 ) -> Result<Option<Imported>, Exit> {
-    if !path.exists() && matches!(import::Target::parse(&path.to_string_lossy()), Ok(Some(_))) {
-        let way = "check reads files. For a running cluster, use `redrill incident` or `redrill rehearse`";
-        return Err(Exit::InvalidDrill.because(way));
-    }
-    if !is_node_list(path) {
+    if !crate::cluster::is_real(path) {
         if !arguments.config.is_empty() {
             return Err(Exit::Usage
                 .because("--config is for a list of nodes. A drill has its settings in its file"));
         }
         return Ok(None);
     }
-    let source = SourceArguments::of_list(path, &arguments.config, arguments.engine);
+    let source = SourceArguments::of(path, &arguments.cluster.access)
+        .with_settings(&arguments.config, arguments.engine);
     let import = Import::read(&source, "imported")?;
     let folder = match index {
         0 => PathBuf::from(REPAIR_FOLDER),
@@ -140,27 +136,6 @@ fn imported(
         drill,
         folder,
     }))
-}
-
-/// A damaged list is a list too, so that it gets the error of an import. A pipe can be read only once, so it is a drill.
-fn is_node_list(path: &Path) -> bool {
-    if !path.is_file()
-        || path
-            .extension()
-            .is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
-    {
-        return path == Path::new("-");
-    }
-    redrill::read_text(path).is_ok_and(|text| {
-        let keys = text.parse::<toml::Table>();
-        // As a drill, an empty file would describe the default cluster, which is healthy.
-        if keys.as_ref().is_ok_and(toml::Table::is_empty) {
-            return true;
-        }
-        let is_drill = text.contains("[[") && text.contains(" = ") || keys.is_ok();
-        let list = RealCluster::parse(&text, "");
-        !is_drill && !matches!(list, Err(ImportError::NoList | ImportError::Configuration))
-    })
 }
 
 /// Returns what to print, unless the check is quiet.

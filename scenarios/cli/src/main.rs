@@ -3,6 +3,7 @@
 mod bench;
 mod calibrate;
 mod check;
+mod cluster;
 mod compare;
 mod completions;
 mod drills;
@@ -156,8 +157,47 @@ fn main() -> Exit {
     execute(cli.command).unwrap_or_else(|exit| exit)
 }
 
+/// Replaces addresses and lists of nodes by drills.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others take no cluster, or import it themselves"
+)]
+fn import_clusters(command: &mut Command) -> Result<(), Exit> {
+    match command {
+        Command::Run(run) => run.cluster.import(None, run.out.as_deref()),
+        Command::Serve(serve) => serve.cluster.import(None, serve.out.as_deref()),
+        Command::Sweep(sweep) => sweep.cluster.import(None, sweep.out.as_deref()),
+        Command::Check(check) => check.cluster.import(None, None),
+        Command::Runbook(runbook) => runbook.prediction.cluster.import(None, None),
+        Command::Incident(incident) => incident
+            .prediction
+            .cluster
+            .import(None, incident.out.as_deref()),
+        Command::Tune(tune) => tune
+            .cluster
+            .import(tune.drill.as_mut(), tune.out.as_deref()),
+        Command::Upgrade(upgrade) => upgrade.cluster.import(Some(&mut upgrade.drill), None),
+        Command::Hunt(hunt) => {
+            hunt.drill = hunt.drill.take().or(hunt.cluster.file.take());
+            hunt.cluster.import(hunt.drill.as_mut(), Some(&hunt.out))
+        }
+        Command::Lab(lab) => {
+            // The library then runs on that cluster too.
+            if lab.cluster.file.is_none() {
+                lab.cluster.file = lab
+                    .drill
+                    .take_if(|given| !lab::is_log(given) && cluster::is_real(given));
+            }
+            lab.cluster
+                .import(lab.drill.as_mut().filter(|given| !lab::is_log(given)), None)
+        }
+        _ => Ok(()),
+    }
+}
+
 /// An error has been printed already.
-fn execute(command: Command) -> Result<Exit, Exit> {
+fn execute(mut command: Command) -> Result<Exit, Exit> {
+    import_clusters(&mut command)?;
     Ok(match command {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
         Command::Runbook(arguments) => runbook::runbook(&arguments),

@@ -105,9 +105,8 @@ fn import(arguments: &RehearseArguments, file: &Path) -> Result<Import, Exit> {
     let text = &import.examined.drill.text;
     if import.examined.diagnosis.is_unlike_its_drill {
         arguments.view.report(&import.screen(&arguments.out));
-        let why = "a rehearsal cannot begin from this state: repair the cluster first, as the lines above say";
-        return Err(Exit::InvalidDrill.because(why));
     }
+    import.check_start()?;
     match redrill::parse("the imported drill", "imported", text, &[]) {
         // They quote a drill that the user has not written, and the runs show what follows from them.
         Ok(loaded) if arguments.view.details => output::warnings(&loaded.warnings),

@@ -18,6 +18,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::output::{Styled, ViewArguments};
 use super::{Exit, Format, files, human, interrupt, output};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::servers::ServerArguments;
 use crate::sweep::Seeds;
@@ -33,10 +34,8 @@ pub(crate) struct RunArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: PathBuf,
-    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Step times and limits
-    /// are scaled to its node-timeout.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The seed. The same seed always gives the same run.
     #[arg(long, default_value_t = 0, value_name = "N", conflicts_with = "seeds")]
     seed: u64,
@@ -60,7 +59,7 @@ pub(crate) struct RunArguments {
     set: Vec<String>,
     /// The folder for the output files.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints one line per run and a last line
     /// with the summary.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -168,7 +167,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
 
 fn read_drill(arguments: &RunArguments) -> Result<Drill, Exit> {
     let changes = super::changes(
-        arguments.cluster.as_deref(),
+        arguments.cluster.file.as_deref(),
         arguments.engine,
         &arguments.set,
     );
@@ -188,7 +187,7 @@ fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<Pa
             false => format!("{}-seeds", drill.file_name()),
         };
         let mut changes = super::changes(
-            arguments.cluster.as_deref(),
+            arguments.cluster.file.as_deref(),
             arguments.engine,
             &arguments.set,
         );

@@ -8,6 +8,7 @@ use redrill::Drill;
 use super::completions::DrillPath;
 use super::kubernetes::{self, KubernetesArguments};
 use super::{Exit, files, output};
+use crate::cluster::ClusterArguments;
 
 /// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
 ///
@@ -20,15 +21,14 @@ pub(crate) struct RunbookArguments {
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: PathBuf,
     #[command(flatten)]
-    prediction: PredictionArguments,
+    pub(crate) prediction: PredictionArguments,
 }
 
 /// How a drill predicts a real rehearsal.
 #[derive(Debug, clap::Args)]
 pub(crate) struct PredictionArguments {
-    /// The cluster for the drill, as `redrill import` writes it.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// Override a value of the drill, for example step.1.crash=m2.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
@@ -41,14 +41,14 @@ pub(crate) struct PredictionArguments {
 
 impl PredictionArguments {
     pub(crate) fn are_given(&self) -> bool {
-        self.cluster.is_some()
+        self.cluster.file.is_some()
             || !self.set.is_empty()
             || self.seeds.is_some()
             || self.kubernetes.file().is_some()
     }
 
     pub(crate) fn read(&self, drill: &Path) -> Result<Drill, Exit> {
-        let changes = super::changes(self.cluster.as_deref(), None, &self.set);
+        let changes = super::changes(self.cluster.file.as_deref(), None, &self.set);
         let all = kubernetes::overrides(self.kubernetes.read()?.as_ref(), drill, &changes, false)?;
         let mut drill = files::checked(Drill::from_file_with(drill, &all))?;
         if let Some(file) = self.kubernetes.file() {

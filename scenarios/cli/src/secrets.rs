@@ -96,7 +96,9 @@ fn values_with_use(matches: &ArgMatches) -> Vec<String> {
     // With this ending, it is read as a drill.
     let is_drill = |source: &String| source.to_ascii_lowercase().ends_with(".toml");
     needed.extend(
-        values("source")
+        ["source", "cluster"]
+            .map(values)
+            .concat()
             .into_iter()
             .filter(|source| !is_drill(source)),
     );

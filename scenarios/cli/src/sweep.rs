@@ -20,6 +20,7 @@ use redrill::{RealServers, Shard};
 
 use super::output::Styled;
 use super::{Exit, Format, files, interrupt, output, trials};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::files::SweepJson;
 use crate::servers::ServerArguments;
@@ -36,10 +37,8 @@ pub(crate) struct SweepArguments {
     /// below.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     drill: PathBuf,
-    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Step times and limits
-    /// are scaled to its node-timeout.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The value to vary, for example config.cluster-node-timeout=1000..15000:log8,
     /// 1000..5000:step500, or a list separated by commas. Can be given twice. With a single value
     /// it is an override, as in run.
@@ -88,7 +87,7 @@ pub(crate) struct SweepArguments {
     details: bool,
     /// The folder for the output files; redrill-out/DRILL-sweep-DIGEST by default.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints one line per run and a last line
     /// with the summary.
     #[arg(long, value_enum, default_value_t = Format::Human)]
@@ -140,7 +139,7 @@ impl FromStr for FailuresPerYear {
 
 pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     let mut options = Options {
-        set: super::changes(arguments.cluster.as_deref(), None, &arguments.set),
+        set: super::changes(arguments.cluster.file.as_deref(), None, &arguments.set),
         engines: arguments.engine.clone(),
         seeds: arguments.seeds.as_ref().map(|seeds| seeds.0.clone()),
         slo: arguments.slo.clone(),
@@ -534,7 +533,7 @@ fn command(arguments: &SweepArguments) -> String {
     let mut words = vec!["redrill".to_owned(), "sweep".into()];
     words.push(arguments.drill.display().to_string());
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
-    if let Some(file) = &arguments.cluster {
+    if let Some(file) = &arguments.cluster.file {
         option("--cluster", file.display().to_string());
     }
     if let Some(find) = &arguments.find {

@@ -12,7 +12,8 @@ use redrill::{Drill, Shard};
 use redrill_node::ServerVersion;
 
 use super::trials::{self, View};
-use super::{Exit, Format, files, output};
+use super::{Exit, Format, files};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
@@ -28,12 +29,11 @@ const LONGEST_MS: f64 = 600_000.0;
 /// often such faults happen; `redrill sweep` turns that into rates per year.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TuneArguments {
-    /// Your cluster, as `redrill import` writes it, or any drill. Without it, three masters with one replica each.
-    #[arg(value_name = "CLUSTER", value_parser = DrillPath, hide_possible_values = true)]
-    drill: Option<PathBuf>,
-    /// The same as CLUSTER.
-    #[arg(long, value_name = "FILE", conflicts_with = "drill")]
-    cluster: Option<PathBuf>,
+    /// HOST:PORT, a file with a list of nodes, or a drill. Without it, three masters with one replica each.
+    #[arg(id = "source", conflicts_with = "cluster", value_name = "CLUSTER", value_parser = DrillPath, hide_possible_values = true)]
+    pub(crate) drill: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The longest pause of a healthy host, for example 3s. It must not cause a failover.
     #[arg(long, value_name = "TIME")]
     pause: Option<Time>,
@@ -59,7 +59,7 @@ pub(crate) struct TuneArguments {
     details: bool,
     /// The folder for the output files; redrill-out/CLUSTER-tuning-DIGEST by default.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints the same object as json, on one line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -70,7 +70,7 @@ pub(crate) struct TuneArguments {
 
 impl TuneArguments {
     fn file(&self) -> Option<&PathBuf> {
-        self.drill.as_ref().or(self.cluster.as_ref())
+        self.drill.as_ref().or(self.cluster.file.as_ref())
     }
 }
 
@@ -106,15 +106,7 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
     let drill = files::checked(match file {
         Some(file) => Drill::from_file_on(file, &changes, servers),
         None => Drill::default_cluster(&changes, servers),
-    });
-    let is_other_file =
-        |file: &PathBuf| file.is_file() && file.extension().is_none_or(|ending| ending != "toml");
-    if drill.is_err() && file.is_some_and(is_other_file) {
-        output::message(
-            "tune needs a drill. `redrill import` writes one from a list of nodes, or from a running cluster",
-        );
-    }
-    let drill = drill?;
+    })?;
     let cluster = file.map(|_| drill.scenario().name.clone());
     let name = cluster.clone().unwrap_or_else(|| "default".to_owned());
     let options = TuningOptions {

@@ -9,7 +9,7 @@ use crate::support::redrill;
 
 const PASSWORD: &str = "swordfish";
 
-/// No test gives these to a command as its source, so nothing connects.
+/// Where a command connects, the test replaces the port by one of its own.
 const URLS: [&str; 6] = [
     "redis://:swordfish@127.0.0.1:1",
     "rediss://me:a/b@swordfish#c@127.0.0.1:1/0",
@@ -81,8 +81,6 @@ fn a_url_in_place_of_a_file_or_a_name_is_hidden() {
         "import nodes.txt --zone a=URL",
         "import nodes.txt --user URL",
         "import nodes.txt URL",
-        "check URL",
-        "check kill-master --cluster URL",
         "check kill-master --set engine=URL",
         "run URL",
         "runbook URL",
@@ -93,6 +91,25 @@ fn a_url_in_place_of_a_file_or_a_name_is_hidden() {
         "URL",
     ];
     let with_url = |url| commands.map(|command| command.replace("URL", url));
+    assert_hidden("", URLS.into_iter().flat_map(with_url));
+}
+
+#[test]
+fn the_url_of_a_cluster_that_hangs_up_is_hidden() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    std::thread::spawn(move || listener.incoming().for_each(drop));
+    let commands = [
+        "check",
+        "tune",
+        "lab",
+        "hunt",
+        "upgrade --to redis-8.0",
+        "run kill-master --cluster",
+    ];
+    let with_url = |url: &str| {
+        commands.map(|command| format!("{command} {}", url.replace("127.0.0.1:1", &address)))
+    };
     assert_hidden("", URLS.into_iter().flat_map(with_url));
 }
 

@@ -18,6 +18,7 @@ use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
 use super::{Exit, files, interrupt, output};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::sweep::Seeds;
@@ -30,9 +31,11 @@ use crate::sweep::Seeds;
 /// in the next hunt.
 #[derive(Debug, clap::Args)]
 pub(crate) struct HuntArguments {
-    /// A drill whose cluster, configuration and load to use. Otherwise these are random too.
-    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: Option<PathBuf>,
+    /// A drill whose cluster, configuration and load to use; or HOST:PORT, or a list of nodes. Otherwise these are random too.
+    #[arg(id = "source", conflicts_with = "cluster", value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    pub(crate) drill: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The seeds: 500 for the seeds 0 to 499, or a range such as 500..1000.
     #[arg(long, value_name = "N|A..B", conflicts_with = "time")]
     seeds: Option<Seeds>,
@@ -47,7 +50,7 @@ pub(crate) struct HuntArguments {
     #[arg(long, value_name = "N", default_value_t = 0)]
     from: u64,
     /// Server versions for the random clusters, separated by commas; all by default.
-    #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = crate::engines::ByName, conflicts_with_all = ["drill", "server"])]
+    #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = crate::engines::ByName, conflicts_with_all = ["source", "cluster", "server"])]
     engine: Vec<Engine>,
     #[command(flatten)]
     servers: ServerArguments,
@@ -73,7 +76,7 @@ pub(crate) struct HuntArguments {
     corpus: Option<PathBuf>,
     /// The folder for the drills that show a problem.
     #[arg(long, default_value = "redrill-hunt", value_name = "DIR")]
-    out: PathBuf,
+    pub(crate) out: PathBuf,
     /// The file of regressions.
     #[arg(long, default_value = "redrill-regressions.toml", value_name = "FILE")]
     regressions: PathBuf,

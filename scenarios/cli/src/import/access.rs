@@ -14,7 +14,7 @@ const PASSWORD_VARIABLES: [&str; 2] = ["REDISCLI_AUTH", "VALKEYCLI_AUTH"];
 const HEADING: &str = "Options for HOST:PORT, as in redis-cli";
 
 /// The options of `redis-cli` for a connection.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct AccessArguments {
     /// The password. Other users of this machine can see it; the variable REDISCLI_AUTH or VALKEYCLI_AUTH is safer.
     #[arg(short = 'a', long = "pass", value_name = "PASSWORD", help_heading = HEADING)]

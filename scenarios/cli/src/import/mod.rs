@@ -69,13 +69,19 @@ pub(crate) struct SourceArguments {
 }
 
 impl SourceArguments {
-    /// A file with a list of nodes, or `-`.
-    pub(crate) fn of_list(file: &Path, config: &[PathBuf], engine: Option<ServerVersion>) -> Self {
+    pub(crate) fn of(source: &Path, access: &AccessArguments) -> Self {
         Self {
-            source: Some(file.to_owned()),
+            source: Some(source.to_owned()),
+            access: access.clone(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn with_settings(self, config: &[PathBuf], engine: Option<ServerVersion>) -> Self {
+        Self {
             config: config.to_vec(),
             engine,
-            ..Self::default()
+            ..self
         }
     }
 
@@ -150,6 +156,14 @@ impl Import {
         }
         let target = running_node(arguments).or_exit(Exit::Usage)?;
         imported(arguments, target.as_ref(), name)
+    }
+
+    /// Call it after the [`Self::screen`] was shown.
+    pub(crate) fn check_start(&self) -> Result<(), Exit> {
+        if self.examined.diagnosis.is_unlike_its_drill {
+            return Err(Exit::InvalidDrill.because("a simulation cannot begin from this state: repair the cluster first, as the lines above say"));
+        }
+        Ok(())
     }
 
     /// What the import knows without a rehearsal. It writes the scripts of repairs into the folder.

@@ -77,6 +77,8 @@ fn targets_and_paths(arguments: &IncidentArguments) -> Result<(Vec<Target>, Vec<
         }
     }
     arguments
+        .prediction
+        .cluster
         .access
         .check(targets.iter().any(|target| target.has_tls))?;
     Ok((targets, paths))
@@ -91,12 +93,12 @@ fn first_answer(
     for target in targets {
         let mut further: Vec<String> = targets.iter().map(|other| other.address.clone()).collect();
         further.retain(|address| *address != target.address);
-        match import::ask(target, &further, &arguments.access) {
+        match import::ask(target, &further, &arguments.prediction.cluster.access) {
             Ok((_, _, cluster)) => {
                 let is_whole = cluster.has_whole_list() || cluster.has_only_lone_nodes();
-                result = Ok(Some(
-                    cluster.with_cli_options(arguments.access.for_cli(Some(target))),
-                ));
+                result = Ok(Some(cluster.with_cli_options(
+                    arguments.prediction.cluster.access.for_cli(Some(target)),
+                )));
                 if is_whole {
                     break;
                 }

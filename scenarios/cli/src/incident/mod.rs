@@ -17,7 +17,6 @@ use redrill_tools::incident::IncidentError;
 use super::{Exit, Format};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
-use crate::import::AccessArguments;
 use crate::output::ViewArguments;
 use crate::runbook::PredictionArguments;
 use inputs::Inputs;
@@ -63,20 +62,18 @@ pub(crate) struct IncidentArguments {
     #[arg(long, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true, conflicts_with = "hide_addresses")]
     against: Option<PathBuf>,
     #[command(flatten)]
-    prediction: PredictionArguments,
+    pub(crate) prediction: PredictionArguments,
     /// Leave out addresses, host names, clients and the names of nodes and files, so that you can show the page to others.
     #[arg(long)]
     hide_addresses: bool,
     /// The folder for the output files.
     #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
     /// The format of the result.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
     #[command(flatten)]
     view: ViewArguments,
-    #[command(flatten)]
-    access: AccessArguments,
 }
 
 pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {

@@ -35,6 +35,7 @@ use self::document::Document;
 use self::http::Site;
 use self::state::Lab;
 use super::{Exit, interrupt, output, saved};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
@@ -48,13 +49,12 @@ const STACK_BYTES: usize = 8 << 20;
 /// Ctrl-C.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LabArguments {
-    /// The drill: a file, or a name from `redrill drills`. Without one, the lab starts with six healthy nodes. An event log
-    /// (events.ndjson) is only shown.
-    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: Option<PathBuf>,
-    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`.
-    #[arg(long, value_name = "FILE")]
-    cluster: Option<PathBuf>,
+    /// The drill: a file, or a name from `redrill drills`; or HOST:PORT, or a list of nodes. Without one, the lab starts with six healthy nodes.
+    /// An event log (events.ndjson) is only shown.
+    #[arg(id = "source", value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    pub(crate) drill: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The seed of the run that is shown first.
     #[arg(long, default_value_t = 0, value_name = "N")]
     seed: u64,
@@ -74,14 +74,6 @@ pub(crate) struct LabArguments {
 pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
     let site = match arguments.drill.as_deref() {
         Some(path) if is_log(path) => Site::Report(report_of_log(path)?.into()),
-        Some(path) if !path.exists() && path.to_string_lossy().contains(':') => {
-            let import = command_line(&[
-                "redrill".into(),
-                "import".into(),
-                path.display().to_string(),
-            ]);
-            return Err(Exit::InvalidDrill.because(format!("the lab opens a drill, and connects to no cluster. Run `{import} --out cluster.toml`, and then `redrill lab --cluster cluster.toml`")));
-        }
         _ => Site::Lab(start(arguments)?),
     };
     let mut runtime = tokio::runtime::Builder::new_current_thread();
@@ -101,7 +93,7 @@ pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
 fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
     let (document, drill) = Document::open(
         arguments.drill.as_deref(),
-        arguments.cluster.as_deref(),
+        arguments.cluster.file.as_deref(),
         &arguments.set,
         arguments.servers.find()?,
     )?;
@@ -122,7 +114,7 @@ fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
     Ok(lab)
 }
 
-fn is_log(path: &Path) -> bool {
+pub(crate) fn is_log(path: &Path) -> bool {
     path.extension()
         .is_some_and(|end| end == "ndjson" || end == "gz")
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use redrill_node::ServerVersion;
 
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::engines;
 use crate::servers::ServerArguments;
@@ -21,10 +22,8 @@ pub(crate) struct ServeArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     pub(super) drill: PathBuf,
-    /// Take the nodes, zones and settings from this drill, such as one from `redrill import`. Step times and limits
-    /// are scaled to its node-timeout.
-    #[arg(long, value_name = "FILE")]
-    pub(super) cluster: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The port of the first node; the others follow. 0: any free ports.
     #[arg(long, default_value_t = 7000, value_name = "PORT")]
     pub(super) port: u16,
@@ -64,7 +63,7 @@ pub(crate) struct ServeArguments {
     pub(super) set: Vec<String>,
     /// The folder for the report; redrill-out/DRILL-serve by default.
     #[arg(long, value_name = "DIR")]
-    pub(super) out: Option<PathBuf>,
+    pub(crate) out: Option<PathBuf>,
 }
 
 /// How much faster than real time the drill runs.

@@ -46,7 +46,7 @@ pub(crate) fn serve(arguments: &ServeArguments) -> Exit {
     let read = || {
         let changes = [
             super::changes(
-                arguments.cluster.as_deref(),
+                arguments.cluster.file.as_deref(),
                 arguments.engine,
                 &arguments.set,
             ),

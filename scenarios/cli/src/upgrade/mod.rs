@@ -18,6 +18,7 @@ use redrill_node::{Engine, ServerVersion};
 use serde::Serialize;
 
 use super::{Exit, Format, files, output};
+use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::output::ViewArguments;
@@ -31,9 +32,11 @@ use crate::output::ViewArguments;
 /// This is a report without a verdict: the exit code is 0 even if no order is safe.
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpgradeArguments {
-    /// The drill: a file, or a name from `redrill drills`.
-    #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: PathBuf,
+    /// The drill: a file, or a name from `redrill drills`; or HOST:PORT, or a list of nodes.
+    #[arg(id = "source", value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
+    pub(crate) drill: PathBuf,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArguments,
     /// The new server version.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::ByName)]
     to: Engine,
@@ -88,7 +91,12 @@ struct Report<'a> {
 }
 
 pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
-    let before = files::read_drill(&arguments.drill, arguments.from, &arguments.set)?;
+    let changes = crate::changes(
+        arguments.cluster.file.as_deref(),
+        arguments.from,
+        &arguments.set,
+    );
+    let before = files::checked(Drill::from_file_with(&arguments.drill, &changes))?;
     let to = arguments.to.name();
     let after = before
         .clone()

@@ -1,0 +1,88 @@
+//! Wherever a command wants a cluster, an address, a list of nodes or a drill will do.
+//!
+//! We import the first two into a file before the command begins. So it knows only drills, and what it prints to repeat a run
+//! needs neither the cluster nor its password. Only the command line causes a connection, never the text of a drill.
+
+use std::path::{Path, PathBuf};
+
+use redrill::import::{ImportError, RealCluster};
+use xxhash_rust::xxh3::xxh3_64;
+
+use crate::exit::OrExit;
+use crate::import::{AccessArguments, Import, SourceArguments, Target};
+use crate::output::ViewArguments;
+use crate::scripts::REPAIR_FOLDER;
+use crate::{Exit, files, output};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct ClusterArguments {
+    /// Take the nodes, zones and settings from this cluster: HOST:PORT, a file with its list of nodes, or a drill. Step
+    /// times and limits are scaled to its node-timeout.
+    #[arg(id = "cluster", long, value_name = "CLUSTER")]
+    pub(crate) file: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) access: AccessArguments,
+}
+
+impl ClusterArguments {
+    /// Replaces `--cluster` and the command's `own` cluster by drills. `out` is its folder.
+    pub(crate) fn import(
+        &mut self,
+        own: Option<&mut PathBuf>,
+        out: Option<&Path>,
+    ) -> Result<(), Exit> {
+        for given in self
+            .file
+            .iter_mut()
+            .chain(own)
+            .filter(|given| is_real(given))
+        {
+            *given = save(given, &self.access, out)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether it is an address or a list of nodes, even a wrong one.
+pub(crate) fn is_real(given: &Path) -> bool {
+    if given
+        .extension()
+        .is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
+    {
+        false
+    } else if given.exists() {
+        // A pipe can be read only once, so it is a drill.
+        given.is_file() && is_node_list(given)
+    } else {
+        given == Path::new("-") || Target::parse(&given.to_string_lossy()) != Ok(None)
+    }
+}
+
+fn is_node_list(path: &Path) -> bool {
+    redrill::read_text(path).is_ok_and(|text| {
+        let keys = text.parse::<toml::Table>();
+        // As a drill, an empty file would describe the default cluster, which is healthy.
+        if keys.as_ref().is_ok_and(toml::Table::is_empty) {
+            return true;
+        }
+        let is_drill = text.contains("[[") && text.contains(" = ") || keys.is_ok();
+        let list = RealCluster::parse(&text, "");
+        !is_drill && !matches!(list, Err(ImportError::NoList | ImportError::Configuration))
+    })
+}
+
+/// The name of the file follows from its text, so that a later import leaves the commands of this result intact.
+fn save(given: &Path, access: &AccessArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
+    let import = Import::read(&SourceArguments::of(given, access), "imported")?;
+    let diagnosis = &import.examined.diagnosis;
+    if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
+        ViewArguments::default().report(&import.screen(out.unwrap_or(Path::new(REPAIR_FOLDER))));
+    }
+    import.check_start()?;
+    let text = &import.examined.drill.text;
+    let name = format!("cluster-{:08x}.toml", xxh3_64(text.as_bytes()) as u32);
+    let file = out.unwrap_or(Path::new("redrill-out")).join(name);
+    files::write_text(&file, text).or_exit(Exit::Usage)?;
+    output::message(&format!("imported the cluster as {}", file.display()));
+    Ok(file)
+}
