@@ -22,7 +22,7 @@ spec:
             - name: redrill
               image: redrill:latest
               workingDir: /rehearsal
-              command: ["redrill", "rehearse", "redis:6379", "--kubernetes", "pods.json", "--require", "outage<30s,loss<=20s"]
+              command: ["redrill", "rehearse", "redis:6379", "--kubernetes", "pods.json", "--expect", "outage<30s,loss<=20s"]
               env:
                 - name: REDISCLI_AUTH
                   valueFrom: { secretKeyRef: { name: redis, key: password } }

@@ -104,6 +104,7 @@ pub mod internal {
     pub use crate::diagnosis::join::join;
     pub use crate::diagnosis::of_real_cluster::Diagnosis;
     pub use crate::drill::library::findings::{FINDINGS, Finding};
+    pub use crate::drill::objectives::limits_as_overrides;
     pub use crate::drill::stand_ins::replace_passwords;
     pub use crate::drill::text_file::{
         NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,

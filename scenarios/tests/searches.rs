@@ -176,7 +176,7 @@ fn a_limit_that_means_something_else_than_users_expect_is_explained() {
 #[test]
 fn what_a_search_cannot_answer_is_refused_with_the_way_out() {
     for (find, limits, help) in [
-        ("step.1.for=1s..3s", &[][..], "--slo"),
+        ("step.1.for=1s..3s", &[][..], "--expect"),
         (
             "step.1.for=1s..3s",
             &["false-failovers < 1/month"],

@@ -57,6 +57,9 @@ pub(crate) struct RunArguments {
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+    /// Limits as in the drill's [expect], for example 'write-gap p99 < 10s, lost-acked-writes == 0'.
+    #[arg(long, value_name = "LIMITS")]
+    expect: Vec<String>,
     /// The folder for the output files.
     #[arg(long, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
@@ -87,6 +90,14 @@ pub(crate) struct RunArguments {
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
+}
+
+impl RunArguments {
+    fn changes(&self) -> Vec<String> {
+        let mut changes = super::changes(self.cluster.file.as_deref(), self.engine, &self.set);
+        changes.extend(redrill::internal::limits_as_overrides(&self.expect));
+        changes
+    }
 }
 
 pub(crate) fn run(arguments: &RunArguments) -> Exit {
@@ -166,11 +177,7 @@ pub(crate) fn run(arguments: &RunArguments) -> Exit {
 }
 
 fn read_drill(arguments: &RunArguments) -> Result<Drill, Exit> {
-    let changes = super::changes(
-        arguments.cluster.file.as_deref(),
-        arguments.engine,
-        &arguments.set,
-    );
+    let changes = arguments.changes();
     files::checked(Drill::from_file_on(
         &arguments.drill,
         &changes,
@@ -186,11 +193,7 @@ fn folder(arguments: &RunArguments, drill: &Drill, is_single: bool) -> Option<Pa
             true => format!("{}-{}", drill.file_name(), arguments.seed),
             false => format!("{}-seeds", drill.file_name()),
         };
-        let mut changes = super::changes(
-            arguments.cluster.file.as_deref(),
-            arguments.engine,
-            &arguments.set,
-        );
+        let mut changes = arguments.changes();
         changes.extend(drill.scenario().builds().map(|builds| builds.to_string()));
         changes.extend_from_slice(&arguments.client);
         if !changes.is_empty() {

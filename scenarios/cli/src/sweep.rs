@@ -44,7 +44,7 @@ pub(crate) struct SweepArguments {
     /// it is an override, as in run.
     #[arg(long, value_name = "PATH=VALUES")]
     set: Vec<String>,
-    /// Find the values at which runs miss --slo, or else the drill's [expect], for example step.1.for=1s..30s. It works
+    /// Find the values at which runs miss --expect, or else the drill's [expect], for example step.1.for=1s..30s. It works
     /// for any number in the drill, and --set can vary one more.
     #[arg(long, value_name = "PATH=FROM..TO", conflicts_with_all = ["failures_per_year", "measured"])]
     find: Option<String>,
@@ -60,7 +60,7 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<Seeds>,
     /// The objectives, for example "write-gap p99 < 10s, false-failovers < 0.01/day".
-    #[arg(long, value_name = "LIMITS")]
+    #[arg(long = "expect", aliases = ["slo", "require"], value_name = "LIMITS")]
     slo: Vec<String>,
     /// The number of masters that really fail per cluster and year, for the yearly costs; 12 by
     /// default.
@@ -552,7 +552,7 @@ fn command(arguments: &SweepArguments) -> String {
         option("--seeds", format!("{}..{}", seeds.start, seeds.end));
     }
     for slo in &arguments.slo {
-        option("--slo", slo.clone());
+        option("--expect", slo.clone());
     }
     if let Some(FailuresPerYear(failures)) = arguments.failures_per_year {
         option("--failures-per-year", failures.to_string());

@@ -13,6 +13,9 @@ use super::tree::{Entry, Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
 pub(super) fn measure_of(name: &str) -> Option<AnyMeasure> {
+    if name == "outage" {
+        return Some(AnyMeasure::CoverageGap);
+    }
     AnyMeasure::ALL
         .iter()
         .copied()
@@ -235,15 +238,8 @@ pub(super) fn statistic(text: &str) -> Result<Statistic, ParseError> {
         "min" => return Ok(Statistic::Min),
         "mean" | "avg" => return Ok(Statistic::Mean),
         "median" => return Ok(Statistic::Median),
-        "max" => return Ok(Statistic::Max),
+        "max" | "" => return Ok(Statistic::Max),
         "count" => return Ok(Statistic::Count),
-        "" => {
-            return Err(ParseError::new(
-                "this expectation has no statistic",
-                "expected a statistic",
-            )
-            .help(USAGE));
-        }
         _ => {}
     }
     if let Some(number) = text.strip_prefix('p') {

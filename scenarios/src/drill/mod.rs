@@ -13,7 +13,7 @@ pub(crate) mod grid;
 pub(crate) mod library;
 mod log_lines;
 pub(crate) mod node_patterns;
-mod objectives;
+pub(crate) mod objectives;
 pub(crate) mod obstacles;
 pub(crate) mod operations;
 pub(crate) mod pasted_passwords;

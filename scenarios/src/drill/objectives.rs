@@ -29,29 +29,57 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Goal<AnyMeasure>>, ParseError> {
     Ok(goals)
 }
 
+/// The overrides that put a list of limits into `[expect]`, in place of those for the same measures.
+#[must_use]
+pub fn limits_as_overrides(lists: &[String]) -> Vec<String> {
+    let limits: Vec<_> = lists
+        .iter()
+        .flat_map(|list| list.split(','))
+        .map(|text| {
+            let name = name_in(text);
+            (&text[name.clone()], text[name.end..].trim())
+        })
+        .collect();
+    let mut overrides: Vec<_> = limits
+        .iter()
+        .map(|(name, _)| {
+            let own: Vec<_> = limits
+                .iter()
+                .filter(|(other, _)| other == name)
+                .map(|(_, limit)| *limit)
+                .collect();
+            format!("expect.{name}={}", toml::Value::from(own))
+        })
+        .collect();
+    overrides.dedup();
+    overrides
+}
+
 fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
     if text.trim().is_empty() {
         return Err(ParseError::new("empty objective", "expected an objective").help(USAGE));
     }
     let (measure, name) = measure(text)?;
     let (comparison, symbol) = expectations::comparison(text, USAGE)?;
-    match comparison {
-        Comparison::Less | Comparison::LessOrEqual => {}
-        Comparison::Equal | Comparison::GreaterOrEqual | Comparison::Greater => {
-            return Err(
-                ParseError::new("an objective must be an upper limit", "not < or <=")
-                    .at(symbol)
-                    .help("use < or <=; to forbid something, limit its rate: < 0.01/day"),
-            );
-        }
+    let is_upper = matches!(comparison, Comparison::Less | Comparison::LessOrEqual);
+    // No measure is negative.
+    let is_zero = comparison == Comparison::Equal && text[symbol.end..].trim() == "0";
+    if !is_upper && !is_zero {
+        return Err(
+            ParseError::new("an objective must be an upper limit", "not <, <= or == 0")
+                .at(symbol)
+                .help("use < or <=; to forbid something, limit its rate: < 0.01/day"),
+        );
     }
     let between = name.end..symbol.start;
     let bound_at = text.len() - text[symbol.end..].trim_start().len();
     let bound_text = text[symbol.end..].trim();
     let bound_range = bound_at..bound_at + bound_text.len();
-    let (statistic, bound) = match text[between.clone()].trim() {
-        "" => rate(bound_text, measure).map_err(|error| with_position(error, bound_range))?,
-        written => {
+    let (statistic, bound) = match (text[between.clone()].trim(), bound_text.find('/')) {
+        ("", Some(slash)) => {
+            rate(bound_text, slash, measure).map_err(|error| with_position(error, bound_range))?
+        }
+        (written, _) => {
             let statistic = statistic(written).map_err(|error| error.at(between))?;
             let bound = limit(bound_text, statistic, measure)
                 .map_err(|error| with_position(error, bound_range))?;
@@ -61,7 +89,11 @@ fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
     Ok(Goal {
         measure,
         statistic,
-        comparison,
+        comparison: if is_zero {
+            Comparison::LessOrEqual
+        } else {
+            comparison
+        },
         bound,
         text: text.trim().to_owned(),
     })
@@ -74,12 +106,17 @@ fn with_position(error: ParseError, range: Range<usize>) -> ParseError {
     }
 }
 
-/// The measure at the start of an objective, and the range of its name.
-fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
+fn name_in(text: &str) -> Range<usize> {
     let start = text.len() - text.trim_start().len();
     let end = text[start..]
         .find(|letter: char| letter.is_whitespace() || "<>=!".contains(letter))
         .map_or(text.len(), |at| start + at);
+    start..end
+}
+
+/// The measure at the start of an objective, and the range of its name.
+fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
+    let Range { start, end } = name_in(text);
     let name = &text[start..end];
     match expectations::measure_of(name) {
         Some(measure) => Ok((measure, start..end)),
@@ -129,10 +166,7 @@ fn limit(text: &str, statistic: GoalStatistic, measure: AnyMeasure) -> Result<f6
 }
 
 /// Parses a rate such as `0.01/day`.
-fn rate(text: &str, measure: AnyMeasure) -> Result<(GoalStatistic, f64), ParseError> {
-    let Some(slash) = text.find('/') else {
-        return Err(no_statistic(measure));
-    };
+fn rate(text: &str, slash: usize, measure: AnyMeasure) -> Result<(GoalStatistic, f64), ParseError> {
     if !measure.adds_up() {
         return Err(ParseError::new(
             format!("`{}` has no rate", measure.name()),
@@ -162,23 +196,6 @@ fn rate(text: &str, measure: AnyMeasure) -> Result<(GoalStatistic, f64), ParseEr
     };
     let amount = amount.map_err(|error| with_position(error, 0..slash))?;
     Ok((GoalStatistic::PerDay, amount / days))
-}
-
-fn no_statistic(measure: AnyMeasure) -> ParseError {
-    let name = measure.name();
-    let error = ParseError::new(
-        "this objective has no statistic",
-        "expected a statistic before the limit",
-    );
-    if measure.adds_up() {
-        let rate = match measure.unit() {
-            Unit::Time => "30s/day",
-            Unit::Number | Unit::Share | Unit::ByteRate => "0.01/day",
-        };
-        error.help(format!("write a rate, for example \"{name} < {rate}\""))
-    } else {
-        error.help(format!("write \"{name} p99 < {}\"", example(measure)))
-    }
 }
 
 const fn example(measure: AnyMeasure) -> &'static str {
@@ -230,7 +247,6 @@ mod tests {
         assert_eq!(at("write-gap mean < 10s").trim(), "mean");
         assert_eq!(at("false-failovers < 1/fortnight"), "fortnight");
         assert_eq!(at("failover-time p99 < 10s/day"), "/day");
-        assert_eq!(at("write-gap < 10s"), "10s");
         assert_eq!(at("write-gap < 10s/day"), "10s/day");
         assert_eq!(at("false-failovers < x/day"), "x");
         for text in [

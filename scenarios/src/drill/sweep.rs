@@ -45,7 +45,7 @@ pub(crate) struct Arguments {
     pub(crate) fixed: Vec<String>,
     /// Each `--set` with several values, and `--engine`.
     pub(crate) axes: Vec<Axis>,
-    /// The objectives of `--slo`.
+    /// The objectives of `--expect`.
     pub(crate) goals: Vec<Goal<AnyMeasure>>,
 }
 
@@ -164,7 +164,7 @@ fn read_seeds(
 }
 
 impl Arguments {
-    /// Reads all `--set`, `--engine` and `--slo` options.
+    /// Reads all `--set`, `--engine` and `--expect` options.
     pub(crate) fn read(
         sets: &[String],
         engines: Option<&str>,
@@ -226,7 +226,7 @@ impl Arguments {
         for slo in slo {
             let goals = found(
                 objectives::parse(slo),
-                "--slo",
+                "--expect",
                 slo,
                 &mut sources,
                 &mut diagnostics,

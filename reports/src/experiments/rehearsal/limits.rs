@@ -1,13 +1,13 @@
-//! `redrill rehearse --require`: limits that every failure must meet in the cluster as it is.
+//! `redrill rehearse --expect`: limits that every failure must meet in the cluster as it is.
 //!
 //! ## limit-missed
 //!
-//! A failure misses a limit of `--require`, whatever the unknown facts are. The exit code is 100. If no other problem
+//! A failure misses a limit of `--expect`, whatever the unknown facts are. The exit code is 100. If no other problem
 //! explains it, an ordinary failover takes too long: [tune the node-timeout](../guides/tuning.md).
 //!
 //! ## limit-unknown
 //!
-//! A limit of `--require` is met with some values of an unknown fact and missed with others, or a failure has no result.
+//! A limit of `--expect` is met with some values of an unknown fact and missed with others, or a failure has no result.
 //! The exit code is 103.
 
 use serde::{Deserialize, Serialize};

@@ -92,7 +92,7 @@ impl Rehearsal {
             ),
             gauge(
                 "limit_met",
-                "Whether all failures meet a limit of --require.",
+                "Whether all failures meet a limit of --expect.",
                 limits,
             ),
             gauge(

@@ -1,4 +1,4 @@
-//! Objectives (`--slo`), and whether a configuration meets them.
+//! Objectives (`--expect`), and whether a configuration meets them.
 
 use redrill_sim::scenario::{AnyMeasure, Comparison, Measure, Unit};
 use serde::{Deserialize, Serialize};

@@ -107,7 +107,7 @@ pub struct SweepData {
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
     #[serde(default)]
     pub parts: Vec<Part>,
-    /// The objectives that were given with `--slo`. See also [`Self::all_goals`].
+    /// The objectives that were given with `--expect`. See also [`Self::all_goals`].
     pub goals: Vec<Goal>,
     /// Whether the drill has background faults (`[weather]`). Without them it cannot show how often
     /// healthy masters are replaced.

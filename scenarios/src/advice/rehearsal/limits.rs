@@ -1,4 +1,4 @@
-//! Reads the limits of `--require`.
+//! Reads the limits of `--expect`.
 
 use redrill_reports::rehearsal::limits::{Limit, Limited};
 
@@ -10,7 +10,7 @@ pub fn parse_limits(text: &str) -> Result<Vec<Limit>, String> {
     let each = text.split(',').map(str::trim).map(|text| {
         limit(text).ok_or_else(|| {
             format!(
-                "`{text}` is no limit. Write, for example, 'outage < 30s, loss <= 1s' or 'loss = 0'"
+                "`{text}` is no limit of a rehearsal. Write, for example, 'outage < 30s, loss <= 1s' or 'lost-acked-writes == 0'"
             )
         })
     });
@@ -19,14 +19,19 @@ pub fn parse_limits(text: &str) -> Result<Vec<Limit>, String> {
 
 fn limit(text: &str) -> Option<Limit> {
     let (name, rest) = text.split_at(text.find(['<', '='])?);
-    let of = match name.trim() {
-        "outage" => Limited::Outage,
-        "loss" => Limited::Loss,
-        _ => return None,
-    };
+    let name = name.trim().trim_end_matches(" max").trim();
     let (comparison, bound) = ["<=", "==", "<", "="]
         .into_iter()
         .find_map(|it| Some((it, rest.strip_prefix(it)?.trim())))?;
+    let (of, comparison, bound) = match (name, comparison, bound) {
+        ("outage" | "coverage-gap", ..) => (Limited::Outage, comparison, bound),
+        ("loss", ..) => (Limited::Loss, comparison, bound),
+        // A rehearsal has its own clients, so no other number of writes says anything about yours.
+        ("lost-acked-writes", "<", "1") | ("lost-acked-writes", "<=" | "==", "0") => {
+            (Limited::Loss, "==", "0")
+        }
+        _ => return None,
+    };
     let bound_ms = match bound {
         "0" | "none" => 0.0,
         time => crate::drill::duration(time)?.as_secs_f64() * 1000.0,

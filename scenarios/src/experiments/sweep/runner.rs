@@ -252,7 +252,7 @@ impl Sweep {
     pub fn forewarning(&self) -> Option<String> {
         if self.goals.is_empty() && !self.base.all_expectations().is_empty() {
             return Some(
-                "note: a sweep passes even if it misses [expect]. Give your limits with --slo."
+                "note: a sweep passes even if it misses [expect]. Give your limits with --expect."
                     .to_owned(),
             );
         }

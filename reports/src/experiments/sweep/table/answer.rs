@@ -180,7 +180,7 @@ impl Page<'_> {
         let why = match data.all_goals().any(|goal| limits_false_failovers(&goal)) {
             true => "This sweep cannot show that false failovers would be rare enough.",
             false => {
-                "No objective limits the rate of false failovers. Add one to --slo, \
+                "No objective limits the rate of false failovers. Add one to --expect, \
                  such as \"false-failovers < 1/month\"."
             }
         };
@@ -287,7 +287,7 @@ impl Page<'_> {
             }
         });
         let action = match (advice.chosen, self.sweep.between()) {
-            _ if !data.has_goals() => "Add objectives with --slo.".to_owned(),
+            _ if !data.has_goals() => "Add objectives with --expect.".to_owned(),
             (Some(chosen), _) if data.current == Some(chosen) => {
                 "Change nothing: that is today's configuration.".to_owned()
             }

@@ -62,7 +62,7 @@ impl Page<'_> {
         self.section(Role::Advice, "Advice", "");
         if !self.sweep.data.has_goals() {
             self.line(
-                "  To get a recommendation, add objectives: --slo \"write-gap p99 < 10s, \
+                "  To get a recommendation, add objectives: --expect \"write-gap p99 < 10s, \
                  false-failovers < 1/month\"",
             );
         }

@@ -1,4 +1,4 @@
-//! What a plan is for: the limits of `--require`, or else all that is serious.
+//! What a plan is for: the limits of `--expect`, or else all that is serious.
 
 use redrill_reports::rehearsal::limits::{Limit, Limited};
 use redrill_reports::rehearsal::{Effect, Loss, Stop};

@@ -37,7 +37,7 @@ impl Limits {
         if Self::OfDrill.texts(scenario).is_empty() && !has_programs {
             return Err(InvalidDrill::one(Diagnostic::without_position(
                 "the search needs a limit that a run can miss".to_owned(),
-                "add one such as --slo \"failovers max <= 0\", or [expect] in the drill",
+                "add one such as --expect \"failovers max <= 0\", or [expect] in the drill",
             )));
         }
         Ok(Self::OfDrill)
