@@ -1,6 +1,6 @@
 //! `redrill calibrate`: compares the simulation with measurements on real servers.
 
-use std::num::{NonZeroU64, NonZeroUsize};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
@@ -11,6 +11,7 @@ use redrill::reports::summary::DrillOutcome;
 use super::{Exit, files, interrupt, output};
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
+use crate::sweep::Seeds;
 
 /// Compare the simulation with failovers measured on real servers.
 ///
@@ -24,9 +25,9 @@ pub(crate) struct CalibrateArguments {
     measured: Vec<PathBuf>,
     #[command(flatten)]
     servers: ServerArguments,
-    /// The number of simulated trials per experiment.
-    #[arg(long, default_value = "200", value_name = "N")]
-    seeds: NonZeroU64,
+    /// The number of simulated trials per experiment, or a range of seeds.
+    #[arg(long, default_value = "200", value_name = "N|A..B")]
+    seeds: Seeds,
     /// The folder for tables, charts and values. Without it no files are written.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -50,7 +51,7 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
             (all_ran, is_interrupted) = (false, true);
             break;
         }
-        match compare_on(cell, 0..arguments.seeds.get(), jobs, &servers) {
+        match compare_on(cell, arguments.seeds.0.clone(), jobs, &servers) {
             Ok(comparison) => {
                 output::result(&(terminal::cell(&comparison) + "\n"));
                 comparisons.push(comparison);

@@ -1,6 +1,6 @@
 //! `redrill rehearse`: runs the usual failures on a cluster, and makes a plan.
 
-use std::num::{NonZeroU64, NonZeroUsize};
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -24,6 +24,7 @@ use super::servers::ServerArguments;
 use super::{Exit, Format, files, interrupt, kubernetes, output, own_files, scripts, secrets};
 use crate::exit::OrExit;
 use crate::output::ViewArguments;
+use crate::sweep::Seeds;
 
 const IMPORTED: &str = "cluster.toml";
 
@@ -52,9 +53,9 @@ pub(crate) struct RehearseArguments {
     /// Only run the failures, and look for no plan.
     #[arg(long)]
     no_plan: bool,
-    /// The number of runs of each failure. By default 20, and fewer for large clusters and real servers.
-    #[arg(long, value_name = "N")]
-    seeds: Option<NonZeroU64>,
+    /// The number of runs of each failure, or a range of seeds. By default 20, and fewer for large clusters and real servers.
+    #[arg(long, value_name = "N|A..B")]
+    seeds: Option<Seeds>,
     /// The folder for the report, the plan, the imported cluster and the drills.
     #[arg(long, default_value = "redrill-out/rehearsal", value_name = "DIR")]
     out: PathBuf,
@@ -148,7 +149,7 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
         .collect();
     let options = Options {
         hosts: &arguments.host,
-        seeds: arguments.seeds.map(u64::from),
+        seeds: arguments.seeds.clone().map(|seeds| seeds.0),
         jobs: super::threads(arguments.jobs),
         makes_plan: !arguments.no_plan,
         has_asked_nodes: import.as_ref().is_some_and(|import| import.has_asked_nodes),

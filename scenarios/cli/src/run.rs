@@ -40,7 +40,7 @@ pub(crate) struct RunArguments {
     #[arg(long, default_value_t = 0, value_name = "N", conflicts_with = "seeds")]
     seed: u64,
     /// Run several seeds and summarise them: 50 for the seeds 0 to 49, or a range such as 50..100.
-    #[arg(long)]
+    #[arg(long, value_name = "N|A..B")]
     seeds: Option<Seeds>,
     /// The world that simulates the run: event (fast) or turmoil (the complete server code).
     #[arg(long, value_name = "WORLD", value_parser = crate::one_of(WorldKind::ALL, WorldKind::name))]

@@ -1,6 +1,5 @@
 //! `redrill runbook`: a drill for people.
 
-use std::num::NonZeroU64;
 use std::path::{Path, PathBuf};
 
 use redrill::Drill;
@@ -9,6 +8,7 @@ use super::completions::DrillPath;
 use super::kubernetes::{self, KubernetesArguments};
 use super::{Exit, files, output};
 use crate::cluster::ClusterArguments;
+use crate::sweep::Seeds;
 
 /// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
 ///
@@ -34,9 +34,9 @@ pub(crate) struct PredictionArguments {
     set: Vec<String>,
     #[command(flatten)]
     kubernetes: KubernetesArguments,
-    /// The number of runs of the drill; 40 by default.
-    #[arg(long, value_name = "N")]
-    seeds: Option<NonZeroU64>,
+    /// The number of runs of the drill, or a range of seeds; 40 by default.
+    #[arg(long, value_name = "N|A..B")]
+    seeds: Option<Seeds>,
 }
 
 impl PredictionArguments {
@@ -54,7 +54,7 @@ impl PredictionArguments {
         if let Some(file) = self.kubernetes.file() {
             drill = drill.with_kubernetes_option(file, changes);
         }
-        Ok(drill.seeds(0..self.seeds.map_or(40, u64::from)))
+        Ok(drill.seeds(self.seeds.clone().map_or(0..40, |seeds| seeds.0)))
     }
 }
 

@@ -329,7 +329,7 @@ fn rehearsed(run: &Run) {
     let options = rehearsal::Options {
         has_asked_nodes: false,
         hosts: &[],
-        seeds: Some(1),
+        seeds: Some(0..1),
         jobs: 1,
         makes_plan: false,
         limits: &[],

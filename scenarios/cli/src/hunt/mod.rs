@@ -47,7 +47,7 @@ pub(crate) struct HuntArguments {
     #[arg(long, value_name = "TIME", default_value = "10m")]
     follow_up: Time,
     /// The first seed of a search with --for.
-    #[arg(long, value_name = "N", default_value_t = 0)]
+    #[arg(long = "seed", alias = "from", value_name = "N", default_value_t = 0)]
     from: u64,
     /// Server versions for the random clusters, separated by commas; all by default.
     #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = crate::engines::ByName, conflicts_with_all = ["source", "cluster", "server"])]

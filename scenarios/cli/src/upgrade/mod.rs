@@ -2,7 +2,7 @@
 
 mod conclusions;
 
-use std::num::{NonZeroU64, NonZeroUsize};
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use redrill::Drill;
@@ -22,6 +22,7 @@ use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::output::ViewArguments;
+use crate::sweep::Seeds;
 
 /// Show what another server version changes, and whether upgrade and rollback work.
 ///
@@ -46,9 +47,9 @@ pub(crate) struct UpgradeArguments {
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// The number of runs of each simulation.
-    #[arg(long, default_value = "20", value_name = "N")]
-    seeds: NonZeroU64,
+    /// The number of runs of each simulation, or a range of seeds.
+    #[arg(long, default_value = "20", value_name = "N|A..B")]
+    seeds: Seeds,
     /// The format of the results on standard output. ndjson prints the same object as json, on one line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -122,7 +123,7 @@ fn compare(
     after: &Drill,
     [from, to]: [Engine; 2],
 ) -> Result<Exit, String> {
-    let seeds = 0..arguments.seeds.get();
+    let seeds = &arguments.seeds.0;
     let jobs = super::threads(arguments.jobs);
     let run = |drill: &Drill| {
         let drill = drill.clone().seeds(seeds.clone()).jobs(jobs);
@@ -143,7 +144,7 @@ fn compare(
     let drill = &before.scenario().name;
     let mut found = conclusions::of_rollouts(&rollouts, &way_back);
     found.extend(conclusions::of_servers(before.scenario(), &differences));
-    let runs = counted(arguments.seeds.get(), "run");
+    let runs = counted(seeds.end - seeds.start, "run");
     let basis = format!(
         "Simulated: {drill}: from {} to {}; {runs} each.",
         from.name(),

@@ -15,6 +15,7 @@ use crate::layout::Layout;
 
 #[derive(Clone, Copy)]
 pub(super) struct Bench<'a> {
+    pub(super) first_seed: u64,
     pub(super) jobs: usize,
     pub(super) stop: &'a AtomicBool,
     /// Called after each run, with what it was for.
@@ -38,7 +39,7 @@ impl Bench<'_> {
         self.stop.load(Ordering::Relaxed)
     }
 
-    /// Runs the first seeds of each scenario. All get their seed 0 first, so Ctrl-C leaves a result for each.
+    /// Runs the first seeds of each scenario. All get one run first, so Ctrl-C leaves a result for each.
     pub(super) fn trials(
         &self,
         title: &str,
@@ -52,7 +53,7 @@ impl Bench<'_> {
         let runs = Vec::from_iter(seeds.flat_map(|seed| {
             (0..work.len())
                 .filter(move |it| seed < work[*it].1)
-                .map(move |it| (it, seed))
+                .map(move |it| (it, self.first_seed.wrapping_add(seed)))
         }));
         let jobs = scenarios
             .iter()

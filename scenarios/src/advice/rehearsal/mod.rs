@@ -15,6 +15,7 @@ mod survival;
 mod unknowns;
 mod ways_out;
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
@@ -53,7 +54,7 @@ pub struct Options<'a> {
     /// The hosts that the addresses do not tell.
     pub hosts: &'a [ZoneRule],
     /// For each failure; by default as many as take about the same time for any size.
-    pub seeds: Option<u64>,
+    pub seeds: Option<Range<u64>>,
     pub jobs: usize,
     pub makes_plan: bool,
     /// Whether the cluster was imported from its running nodes, so that asking them again would show nothing new.
@@ -68,6 +69,12 @@ pub struct Options<'a> {
     pub stop: &'a AtomicBool,
     /// Called after each run, with what it was for.
     pub progress: &'a (dyn Fn(&str) + Sync),
+}
+
+impl Options<'_> {
+    fn runs(&self) -> Option<u64> {
+        self.seeds.as_ref().map(|seeds| seeds.end - seeds.start)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -86,6 +93,7 @@ pub struct Finished {
 pub(crate) fn rehearse(layout: &Layout, options: &Options<'_>) -> Result<Finished, String> {
     check(layout, options)?;
     let bench = Bench {
+        first_seed: options.seeds.as_ref().map_or(0, |seeds| seeds.start),
         jobs: options.jobs,
         stop: options.stop,
         progress: options.progress,
@@ -258,7 +266,7 @@ fn check(layout: &Layout, options: &Options<'_>) -> Result<(), String> {
         return Err("no node of the cluster runs".to_owned());
     }
     let runs = options
-        .seeds
+        .runs()
         .unwrap_or(1)
         .saturating_mul(failures::usual(layout).len() as u64);
     RUNS.check(runs).map_err(|error| error.to_string())
@@ -269,7 +277,7 @@ fn seeds(layout: &Layout, options: &Options<'_>, subject: &Subject) -> u64 {
     let seeds = (budget / layout.nodes().len() as u64).min(20);
     // Each run of it has several failovers.
     let share = if subject.is_of_all() { 4 } else { 1 };
-    options.seeds.unwrap_or(seeds / share).max(1)
+    options.runs().unwrap_or(seeds / share).max(1)
 }
 
 /// Such as `6 nodes in 3 zones, redis-7.0, node-timeout 15 s`.

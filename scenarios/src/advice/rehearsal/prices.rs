@@ -31,6 +31,7 @@ pub(crate) struct Prices<'a> {
 impl<'a> Prices<'a> {
     pub(crate) fn new(before: Setup, jobs: usize, stop: &'a AtomicBool) -> Result<Self, String> {
         let bench = Bench {
+            first_seed: 0,
             jobs,
             stop,
             progress: &|_| (),

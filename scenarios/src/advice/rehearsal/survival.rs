@@ -160,6 +160,7 @@ fn run(
     });
     let scenarios = scenarios.collect::<Result<Vec<_>, String>>()?;
     let bench = Bench {
+        first_seed: 0,
         jobs,
         stop: &std::sync::atomic::AtomicBool::new(false),
         progress: &|_| (),
