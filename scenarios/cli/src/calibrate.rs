@@ -29,7 +29,7 @@ pub(crate) struct CalibrateArguments {
     #[arg(long, default_value = "200", value_name = "N|A..B")]
     seeds: Seeds,
     /// The folder for tables, charts and values. Without it no files are written.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]

@@ -47,6 +47,9 @@ pub(crate) struct CheckArguments {
     host: Vec<ZoneRule>,
     #[command(flatten)]
     kubernetes: KubernetesArguments,
+    /// The folder for the scripts of repairs.
+    #[arg(long, short, default_value = REPAIR_FOLDER, value_name = "DIR")]
+    out: PathBuf,
     /// Print only errors and warnings.
     #[arg(long, short)]
     quiet: bool,
@@ -108,8 +111,8 @@ fn imported(
         .with_settings(&arguments.config, arguments.engine);
     let import = Import::read(&source, "imported")?;
     let folder = match index {
-        0 => PathBuf::from(REPAIR_FOLDER),
-        later => format!("{REPAIR_FOLDER}-{}", later + 1).into(),
+        0 => arguments.out.clone(),
+        later => format!("{}-{}", arguments.out.display(), later + 1).into(),
     };
     let examined = &import.examined;
     let text = &examined.drill.text;

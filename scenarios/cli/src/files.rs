@@ -288,13 +288,11 @@ pub(crate) fn timeline(trace: &Trace) -> Styled {
 /// # Errors
 /// A message that names the file.
 pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), String> {
-    create_folder(path.parent().unwrap_or(Path::new("")))?;
     write(path, text.as_bytes())
 }
 
 /// Writes a file that the user has named, whatever is there.
 pub(crate) fn write_named(path: &Path, text: &str) -> Result<(), String> {
-    create_folder(path.parent().unwrap_or(Path::new("")))?;
     replace(path, |_, _| Ok(()), &|mut file| {
         file.write_all(text.as_bytes())
     })
@@ -369,6 +367,7 @@ fn replace(
     claim: fn(&Path, &Path) -> io::Result<()>,
     fill: &dyn Fn(&File) -> io::Result<()>,
 ) -> Result<(), String> {
+    path.parent().map_or(Ok(()), create_folder)?;
     let is_special = path.symlink_metadata().is_ok_and(|old| !old.is_file());
     let folder = path.parent().filter(|_| !is_special);
     let create = |folder| {

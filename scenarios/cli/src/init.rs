@@ -17,6 +17,9 @@ pub(crate) struct InitArguments {
     /// The file to create; drill.toml by default, or NAME.toml with --from NAME.
     #[arg(value_name = "DRILL.toml")]
     path: Option<PathBuf>,
+    /// The same as DRILL.toml.
+    #[arg(long, short, value_name = "FILE", conflicts_with = "path")]
+    out: Option<PathBuf>,
     /// Copy this drill: a name from `redrill drills`, or a file.
     #[arg(long, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
     from: Option<PathBuf>,
@@ -32,15 +35,15 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<Exit, Exit> {
 
 /// The path of the new drill, and its text.
 fn drill(arguments: &InitArguments) -> Result<(PathBuf, String), Exit> {
+    let path = arguments.path.clone().or_else(|| arguments.out.clone());
     let Some(from) = &arguments.from else {
-        let path = arguments.path.clone();
         let path = path.unwrap_or_else(|| "drill.toml".into());
         let text = with_commands(STARTER_DRILL, Path::new("DRILL.toml"), &path);
         return Ok((path, text));
     };
     let drill = files::read_drill(from, None, &[])?;
     let default = || Path::new(from.file_stem().unwrap_or_default()).with_extension("toml");
-    let path = arguments.path.clone().unwrap_or_else(default);
+    let path = path.unwrap_or_else(default);
     let text = without_name(drill.text(), &drill.scenario().name);
     Ok((path.clone(), with_commands(&text, from, &path)))
 }

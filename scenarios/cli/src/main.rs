@@ -176,7 +176,9 @@ fn import_clusters(command: &mut Command) -> Result<(), Exit> {
         Command::Tune(tune) => tune
             .cluster
             .import(tune.drill.as_mut(), tune.out.as_deref()),
-        Command::Upgrade(upgrade) => upgrade.cluster.import(Some(&mut upgrade.drill), None),
+        Command::Upgrade(upgrade) => upgrade
+            .cluster
+            .import(Some(&mut upgrade.drill), upgrade.out.as_deref()),
         Command::Hunt(hunt) => {
             hunt.drill = hunt.drill.take().or(hunt.cluster.file.take());
             hunt.cluster.import(hunt.drill.as_mut(), Some(&hunt.out))
@@ -200,7 +202,7 @@ fn execute(mut command: Command) -> Result<Exit, Exit> {
     import_clusters(&mut command)?;
     Ok(match command {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
-        Command::Runbook(arguments) => runbook::runbook(&arguments),
+        Command::Runbook(arguments) => runbook::runbook(&arguments)?,
         Command::Run(arguments) => run::run(&arguments),
         Command::Lab(arguments) => lab::lab(&arguments)?,
         Command::Serve(arguments) => serve::serve(&arguments),

@@ -29,7 +29,7 @@ pub(crate) struct MergeArguments {
     #[arg(long)]
     details: bool,
     /// The folder for the combined results.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     out: PathBuf,
 }
 

@@ -34,7 +34,7 @@ pub(crate) struct MuseumArguments {
     #[arg(long)]
     baseline: bool,
     /// The folder for the smallest drill that shows each bug. Without it no files are written.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Number of threads; one per core by default.
     #[arg(long, value_name = "N")]

@@ -57,7 +57,12 @@ pub(crate) struct RehearseArguments {
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<Seeds>,
     /// The folder for the report, the plan, the imported cluster and the drills.
-    #[arg(long, default_value = "redrill-out/rehearsal", value_name = "DIR")]
+    #[arg(
+        long,
+        short,
+        default_value = "redrill-out/rehearsal",
+        value_name = "DIR"
+    )]
     out: PathBuf,
     /// The format of the results on standard output.
     #[arg(long, value_enum, default_value_t = RehearsalFormat::Human)]

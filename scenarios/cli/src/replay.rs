@@ -17,7 +17,7 @@ pub(crate) struct ReplayArguments {
     #[arg(value_name = "EVENTS.ndjson")]
     log: PathBuf,
     /// The folder for the output files. Without it no files are written.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     out: Option<PathBuf>,
     /// Tell what happened to the writes to this key.
     #[arg(long, value_name = "KEY")]

@@ -61,7 +61,7 @@ pub(crate) struct RunArguments {
     #[arg(long, value_name = "LIMITS")]
     expect: Vec<String>,
     /// The folder for the output files.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints one line per run and a last line
     /// with the summary.

@@ -8,6 +8,7 @@ use super::completions::DrillPath;
 use super::kubernetes::{self, KubernetesArguments};
 use super::{Exit, files, output};
 use crate::cluster::ClusterArguments;
+use crate::exit::OrExit;
 use crate::sweep::Seeds;
 
 /// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
@@ -22,6 +23,9 @@ pub(crate) struct RunbookArguments {
     drill: PathBuf,
     #[command(flatten)]
     pub(crate) prediction: PredictionArguments,
+    /// The file to write. By default the runbook is printed.
+    #[arg(long, short, value_name = "FILE")]
+    out: Option<PathBuf>,
 }
 
 /// How a drill predicts a real rehearsal.
@@ -58,9 +62,12 @@ impl PredictionArguments {
     }
 }
 
-pub(crate) fn runbook(arguments: &RunbookArguments) -> Exit {
-    match arguments.prediction.read(&arguments.drill) {
-        Ok(drill) => output::print_result(drill.runbook(), Exit::NothingRan),
-        Err(exit) => exit,
+pub(crate) fn runbook(arguments: &RunbookArguments) -> Result<Exit, Exit> {
+    let drill = arguments.prediction.read(&arguments.drill)?;
+    let text = drill.runbook().or_exit(Exit::NothingRan)?;
+    match &arguments.out {
+        Some(file) => files::write_named(file, &text).or_exit(Exit::Usage)?,
+        None => output::result(&text),
     }
+    Ok(Exit::Pass)
 }

@@ -86,7 +86,7 @@ pub(crate) struct SweepArguments {
     #[arg(long)]
     details: bool,
     /// The folder for the output files; redrill-out/DRILL-sweep-DIGEST by default.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints one line per run and a last line
     /// with the summary.

@@ -58,7 +58,7 @@ pub(crate) struct TuneArguments {
     #[arg(long)]
     details: bool,
     /// The folder for the output files; redrill-out/CLUSTER-tuning-DIGEST by default.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints the same object as json, on one line.
     #[arg(long, value_enum, default_value_t = Format::Human)]

@@ -75,7 +75,7 @@ pub(crate) struct HuntArguments {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["baseline", "client"])]
     corpus: Option<PathBuf>,
     /// The folder for the drills that show a problem.
-    #[arg(long, default_value = "redrill-hunt", value_name = "DIR")]
+    #[arg(long, short, default_value = "redrill-hunt", value_name = "DIR")]
     pub(crate) out: PathBuf,
     /// The file of regressions.
     #[arg(long, default_value = "redrill-regressions.toml", value_name = "FILE")]

@@ -37,7 +37,7 @@ pub(crate) struct ImportArguments {
     #[arg(long)]
     name: Option<String>,
     /// The file to create. By default the drill is printed. Existing files are never overwritten.
-    #[arg(long, short, value_name = "DRILL.toml")]
+    #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
     view: ViewArguments,

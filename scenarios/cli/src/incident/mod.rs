@@ -67,7 +67,7 @@ pub(crate) struct IncidentArguments {
     #[arg(long)]
     hide_addresses: bool,
     /// The folder for the output files.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
     /// The format of the result.
     #[arg(long, value_enum, default_value_t = Format::Human)]

@@ -44,7 +44,7 @@ pub(crate) struct RecordArguments {
     #[arg(long, value_parser = host_name)]
     name: Option<String>,
     /// The folder for the record, NAME.csv.
-    #[arg(long, default_value = "redrill-records", value_name = "DIR")]
+    #[arg(long, short, default_value = "redrill-records", value_name = "DIR")]
     out: PathBuf,
 }
 

@@ -62,7 +62,7 @@ pub(crate) struct ServeArguments {
     #[arg(long, value_name = "PATH=VALUE")]
     pub(super) set: Vec<String>,
     /// The folder for the report; redrill-out/DRILL-serve by default.
-    #[arg(long, value_name = "DIR")]
+    #[arg(long, short, value_name = "DIR")]
     pub(crate) out: Option<PathBuf>,
 }
 

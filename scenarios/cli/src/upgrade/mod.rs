@@ -50,6 +50,9 @@ pub(crate) struct UpgradeArguments {
     /// The number of runs of each simulation, or a range of seeds.
     #[arg(long, default_value = "20", value_name = "N|A..B")]
     seeds: Seeds,
+    /// The folder for upgrade.json. Without it, the result is only printed.
+    #[arg(long, short, value_name = "DIR")]
+    pub(crate) out: Option<PathBuf>,
     /// The format of the results on standard output. ndjson prints the same object as json, on one line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -155,16 +158,6 @@ fn compare(
         "The upgrade lost no write with the replicas first",
         basis,
     );
-    if arguments.format == Format::Human {
-        let mut screen = Screen::new(answer);
-        screen.sections = conclusions::safe_ways(&rollouts, &way_back);
-        screen.sections.push(this_drill(&summaries, [from, to]));
-        screen
-            .sections
-            .push(conclusions::fixes(&differences, arguments.view.details));
-        arguments.view.print(&screen);
-        return Ok(Exit::Pass);
-    }
     let report = Report {
         schema_version: 1,
         drill,
@@ -177,7 +170,22 @@ fn compare(
         differences: &differences,
         diagnostics: answer.diagnostics(),
     };
-    Ok(output::print_as(arguments.format, &report, String::new))
+    let written = arguments
+        .out
+        .iter()
+        .try_for_each(|folder| files::write_json(&folder.join("upgrade.json"), &report));
+    let written = written.map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
+    if arguments.format == Format::Human {
+        let mut screen = Screen::new(answer);
+        screen.sections = conclusions::safe_ways(&rollouts, &way_back);
+        screen.sections.push(this_drill(&summaries, [from, to]));
+        screen
+            .sections
+            .push(conclusions::fixes(&differences, arguments.view.details));
+        arguments.view.print(&screen);
+        return Ok(written);
+    }
+    Ok(output::print_as(arguments.format, &report, String::new).max(written))
 }
 
 /// What happens in the drill with each version.

@@ -47,6 +47,7 @@ pub(crate) struct VerifyArguments {
     /// The folder for the random drills that differ.
     #[arg(
         long,
+        short,
         default_value = "redrill-verify",
         value_name = "DIR",
         conflicts_with = "drill"
