@@ -8,7 +8,7 @@ use redrill::calibration::compare_on;
 use redrill::reports::calibration::terminal;
 use redrill::reports::summary::DrillOutcome;
 
-use super::{Exit, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, output};
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
 use crate::sweep::Seeds;
@@ -31,6 +31,9 @@ pub(crate) struct CalibrateArguments {
     /// The folder for tables, charts and values. Without it no files are written.
     #[arg(long, short, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -45,6 +48,11 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
     let jobs = super::threads(arguments.jobs);
     let mut comparisons = Vec::new();
     let (mut all_ran, mut is_interrupted) = (true, false);
+    let say = if arguments.format == Format::Human {
+        output::result
+    } else {
+        output::message
+    };
     let stop = interrupt::flag();
     for cell in &cells {
         if stop.load(Ordering::Relaxed) {
@@ -53,7 +61,7 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
         }
         match compare_on(cell, arguments.seeds.0.clone(), jobs, &servers) {
             Ok(comparison) => {
-                output::result(&(terminal::cell(&comparison) + "\n"));
+                say(&(terminal::cell(&comparison) + "\n"));
                 comparisons.push(comparison);
             }
             Err(error) => {
@@ -63,15 +71,16 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
         }
     }
     if !comparisons.is_empty() {
-        output::result(&terminal::overview(&comparisons));
+        say(&terminal::overview(&comparisons));
     }
     if is_interrupted {
-        output::result("interrupted: the other experiments were not compared\n");
+        say("interrupted: the other experiments were not compared\n");
     }
+    let printed = output::print_as(arguments.format, &comparisons, String::new);
     let _lock = arguments.out.as_deref().and_then(files::lock_folder);
     if let Some(folder) = &arguments.out {
         files::write_calibration(&comparisons, folder).or_exit(Exit::Usage)?;
     }
     let differs = all_ran && comparisons.iter().any(|it| !it.outside().is_empty());
-    Ok(Exit::of(DrillOutcome::of_comparison(differs, all_ran)))
+    Ok(Exit::of(DrillOutcome::of_comparison(differs, all_ran)).max(printed))
 }

@@ -9,9 +9,10 @@ use redrill::sim::RunError;
 use redrill::sim::words::list;
 use redrill::{Drill, RealServers, RunDrillError};
 use redrill_node::ServerVersion;
+use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempPath};
 
-use super::{Exit, changes, files, output};
+use super::{Exit, Format, changes, files, output};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
@@ -50,6 +51,9 @@ pub(crate) struct CheckArguments {
     /// The folder for the scripts of repairs.
     #[arg(long, short, default_value = REPAIR_FOLDER, value_name = "DIR")]
     out: PathBuf,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Print only errors and warnings.
     #[arg(long, short)]
     quiet: bool,
@@ -59,6 +63,7 @@ pub(crate) struct CheckArguments {
 
 pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
     let mut exit = Exit::Pass;
+    let mut results = Vec::new();
     let changes = changes(
         arguments.cluster.file.as_deref(),
         arguments.engine,
@@ -74,7 +79,9 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
             let changes = kubernetes::overrides(pods.as_ref(), path, &changes, arguments.quiet)?;
             check_one(arguments, path, &changes, &servers, imported.as_ref())
         });
+        results.push(json(&checked));
         match checked {
+            Ok(_) if arguments.format != Format::Human => {}
             Ok(None) => {}
             Ok(Some(screen)) => {
                 output::result(if index > 0 { "\n" } else { "" });
@@ -83,7 +90,20 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
             Err(failed) => exit = failed,
         }
     }
-    Ok(exit)
+    Ok(exit.max(output::print_as(
+        arguments.format,
+        &json!({"schema_version": 1, "checked": results}),
+        String::new,
+    )))
+}
+
+fn json(checked: &Result<Option<Screen>, Exit>) -> Value {
+    let screen = checked.as_ref().ok().and_then(Option::as_ref);
+    json!({
+        "can_run": checked.is_ok(),
+        "diagnostics": screen.map(|screen| screen.answer.diagnostics()),
+        "messages": output::take_messages(),
+    })
 }
 
 /// A list of nodes.

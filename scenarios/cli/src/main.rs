@@ -48,7 +48,7 @@ use std::num::NonZeroUsize;
 use std::path::Path;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use redrill::sim::limits::THREADS;
 use redrill_node::ServerVersion;
 
@@ -143,6 +143,7 @@ fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]
 fn main() -> Exit {
     redrill_allocator::keep_memory_between_runs();
     let matches = secrets::parse(|| help::by_task(Cli::command()));
+    let format = matches.as_ref().ok().and_then(format_of);
     let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => {
@@ -154,7 +155,17 @@ fn main() -> Exit {
             return Exit::Pass;
         }
     };
-    execute(cli.command).unwrap_or_else(|exit| exit)
+    let exit = execute(cli.command).unwrap_or_else(|exit| exit);
+    if let Some(format) = format {
+        output::end_json(format);
+    }
+    exit
+}
+
+fn format_of(matches: &ArgMatches) -> Option<Format> {
+    let (_, options) = matches.subcommand()?;
+    let name = options.try_get_raw("format").ok()??.next()?;
+    Format::from_str(name.to_str()?, false).ok()
 }
 
 /// Replaces addresses and lists of nodes by drills.

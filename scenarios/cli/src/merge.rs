@@ -25,6 +25,9 @@ pub(crate) struct MergeArguments {
     /// The folders of the parts.
     #[arg(required = true, value_name = "DIR")]
     parts: Vec<PathBuf>,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Print all tables of a sweep, not only the advice.
     #[arg(long)]
     details: bool,
@@ -113,7 +116,7 @@ fn report(arguments: &MergeArguments, result: Charted<'_>, runs: &Trials) -> Exi
     let _lock = files::lock_folder(&arguments.out);
     let view = View {
         folder: &arguments.out,
-        format: Format::Human,
+        format: arguments.format,
         details: arguments.details,
         command: command(arguments),
         real_names: RealNames::default(),
@@ -128,8 +131,8 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exi
     let _lock = files::lock_folder(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
-    super::sweep::print_tables(&sweep, arguments.details, Some(folder));
-    Ok(Exit::of(sweep.outcome()).max(end(written, sweep.data.missing_parts())))
+    let exit = super::sweep::print(arguments.format, arguments.details, &sweep, Some(folder));
+    Ok(exit.max(end(written, sweep.data.missing_parts())))
 }
 
 fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exit, Exit> {
@@ -162,9 +165,17 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exi
     if outcome == DrillOutcome::Pass && missing.is_some() {
         outcome = DrillOutcome::Inconclusive;
     }
-    output::result(&hunt::merged_page(&whole, outcome, &arguments.parts));
+    let page = hunt::merged_page(&whole, outcome, &arguments.parts);
+    let printed = hunt::HuntJson {
+        outcome,
+        found: Vec::new(),
+        report: &whole,
+    }
+    .print(arguments.format, &page);
     let _lock = files::lock_folder(&arguments.out);
-    Ok(Exit::of(outcome).max(end(hunt::save_report(&whole, &arguments.out), missing)))
+    Ok(Exit::of(outcome)
+        .max(printed)
+        .max(end(hunt::save_report(&whole, &arguments.out), missing)))
 }
 
 /// Reports the problems of the merge itself.

@@ -10,8 +10,9 @@ use redrill::reports::summary::DrillOutcome;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::sim::in_parallel;
+use serde_json::{Value, json};
 
-use super::{Exit, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, output};
 use crate::exit::OrExit;
 use crate::hunt::Time;
 
@@ -36,6 +37,9 @@ pub(crate) struct MuseumArguments {
     /// The folder for the smallest drill that shows each bug. Without it no files are written.
     #[arg(long, short, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Number of threads; one per core by default.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -49,6 +53,20 @@ struct Searched {
     shrunk: Option<Shrunk>,
     /// The same for uniformly random faults.
     baseline: Option<u64>,
+}
+
+impl Searched {
+    fn json(&self) -> Value {
+        let (drills, took_s) = self.found.unzip();
+        json!({
+            "bug": self.exhibit.bug.name(),
+            "engine": self.exhibit.engine.name(),
+            "drills": drills,
+            "took_s": took_s,
+            "uniform_drills": self.baseline,
+            "smallest_drill": self.shrunk.as_ref().map(|shrunk| shrunk.case.text()),
+        })
+    }
 }
 
 pub(crate) fn museum(arguments: &MuseumArguments) -> Result<Exit, Exit> {
@@ -72,7 +90,12 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Result<Exit, Exit> {
         search(exhibits[index], arguments, &stop)
     });
     let searched = Vec::from_iter(searched.or_exit(Exit::NothingRan)?.into_iter().flatten());
-    output::result(&page(&searched));
+    let bugs: Vec<_> = searched.iter().map(Searched::json).collect();
+    let printed = output::print_as(
+        arguments.format,
+        &json!({"schema_version": 1, "bugs": bugs}),
+        || page(&searched),
+    );
     save(&searched, arguments.out.as_deref()).or_exit(Exit::Usage)?;
     let (done, all) = (searched.len(), exhibits.len());
     if done < all {
@@ -81,7 +104,7 @@ pub(crate) fn museum(arguments: &MuseumArguments) -> Result<Exit, Exit> {
         ));
         return Ok(Exit::of(DrillOutcome::Inconclusive));
     }
-    Ok(Exit::Pass)
+    Ok(printed)
 }
 
 /// `None` if it was interrupted.

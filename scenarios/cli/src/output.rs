@@ -6,6 +6,7 @@
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
 
 use console::Term;
 use redrill::reports::diagnostics::{Screen, View};
@@ -19,6 +20,11 @@ use super::{Exit, Format};
 /// Longest line of a message.
 const MAX_WIDTH_COLUMNS: usize = 100;
 
+/// Of the messages, we remember only the last ones.
+const MOST_MESSAGES: usize = 20;
+
+static MESSAGES: Mutex<Vec<String>> = Mutex::new(Vec::new());
+static HAS_RESULT: AtomicBool = AtomicBool::new(false);
 static RESULT_IS_LOST: AtomicBool = AtomicBool::new(false);
 
 /// Text without other control characters than our colours.
@@ -48,6 +54,7 @@ impl Styled {
     }
 
     pub(crate) fn print(&self) {
+        HAS_RESULT.fetch_or(!self.0.is_empty(), Ordering::Relaxed);
         check_written(stdout().lock().write_all(self.0.as_bytes()));
     }
 }
@@ -155,6 +162,24 @@ pub(crate) fn styled_message(render: impl Fn(TextStyle) -> String) {
     let Styled(text) = Styled::with(style(), render);
     // There is no place left to report this failure.
     let _ = writeln!(stderr().lock(), "{text}");
+    let mut messages = MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
+    messages.push(console::strip_ansi_codes(&text).into_owned());
+    if messages.len() > MOST_MESSAGES {
+        messages.remove(0);
+    }
+}
+
+/// Those since the last call.
+pub(crate) fn take_messages() -> Vec<String> {
+    std::mem::take(&mut MESSAGES.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
+/// A program that reads our JSON gets an object also if the command has no result.
+pub(crate) fn end_json() {
+    if !HAS_RESULT.load(Ordering::Relaxed) {
+        let none = serde_json::json!({"schema_version": 1, "kind": "no-result", "messages": take_messages()});
+        print_as(Format::Json, &none, String::new);
+    }
 }
 
 /// Prints an error that does not refer to a position in a drill.

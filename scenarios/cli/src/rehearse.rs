@@ -91,11 +91,13 @@ enum RehearsalFormat {
 
 pub(crate) fn rehearse(arguments: &RehearseArguments) -> Result<Exit, Exit> {
     let _lock = files::lock_folder(&arguments.out);
-    let (finished, import) = run(arguments)?;
+    let (finished, import) = run(arguments).inspect_err(|_| {
+        if matches!(arguments.format, RehearsalFormat::Prometheus) {
+            output::result(&Rehearsal::prometheus_without_runs(now_s()));
+        }
+    })?;
     let rehearsal = &finished.rehearsal;
-    let now_s = SystemTime::UNIX_EPOCH
-        .elapsed()
-        .map_or(0, |it| it.as_secs());
+    let now_s = now_s();
     let written = write(arguments, &finished, now_s)
         .map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
     let printed = print(arguments, rehearsal, import, now_s);
@@ -103,6 +105,12 @@ pub(crate) fn rehearse(arguments: &RehearseArguments) -> Result<Exit, Exit> {
         output::message("interrupted: these are the results so far");
     }
     Ok(written.max(printed).max(Exit::of(rehearsal.outcome())))
+}
+
+fn now_s() -> u64 {
+    SystemTime::UNIX_EPOCH
+        .elapsed()
+        .map_or(0, |since| since.as_secs())
 }
 
 /// Writes the drill of a real cluster into `file`.

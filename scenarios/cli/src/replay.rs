@@ -6,9 +6,9 @@ use std::sync::{Mutex, OnceLock};
 use redrill::reports::summary::command_line;
 
 use super::output::ViewArguments;
-use super::{Exit, files, human, output, saved};
+use super::{Exit, Format, files, human, output, saved};
 use crate::exit::OrExit;
-use crate::why::Why;
+use crate::why::{Explained, Why};
 
 /// Check and draw a saved event log again.
 #[derive(Debug, clap::Args)]
@@ -22,6 +22,9 @@ pub(crate) struct ReplayArguments {
     /// Tell what happened to the writes to this key.
     #[arg(long, value_name = "KEY")]
     story: Option<String>,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Print the timeline.
     #[arg(long)]
     timeline: bool,
@@ -53,14 +56,21 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     if let Err(error) = written {
         exit = exit.max(Exit::Usage.because(error));
     }
-    if arguments.timeline {
-        files::timeline(&trace).print();
-    }
-    human::print(summary, folder, arguments.view);
     let why = Why {
         story_of_key: story.into_inner().flatten(),
         what_helps: None,
     };
+    if arguments.format != Format::Human {
+        return Ok(exit.max(output::print_as(
+            arguments.format,
+            &Explained { summary, why: &why },
+            String::new,
+        )));
+    }
+    if arguments.timeline {
+        files::timeline(&trace).print();
+    }
+    human::print(summary, folder, arguments.view);
     output::result(&why.text(summary, None, arguments.view.details));
     Ok(exit)
 }

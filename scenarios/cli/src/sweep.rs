@@ -197,7 +197,12 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     match run(&sweep, in_rounds.as_ref(), &folder, &stop) {
         Ok((swept, None)) => {
             let written = write(arguments, &swept, &references, &folder);
-            written.max(print(arguments, &swept, Some(&folder)))
+            written.max(print(
+                arguments.format,
+                arguments.details,
+                &swept,
+                Some(&folder),
+            ))
         }
         Ok((swept, Some(why))) => report_incomplete(arguments, &swept, &sweep, &folder, why),
         Err(error) => failed(error),
@@ -453,10 +458,15 @@ fn write(
 }
 
 /// Prints the results. `folder` contains the files, if they were written.
-fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>) -> Exit {
-    let printed = match arguments.format {
+pub(super) fn print(
+    format: Format,
+    details: bool,
+    swept: &SweepResult,
+    folder: Option<&Path>,
+) -> Exit {
+    let printed = match format {
         Format::Human => {
-            print_tables(swept, arguments.details, folder);
+            print_tables(swept, details, folder);
             return Exit::of(swept.outcome());
         }
         Format::Json => output::json(&SweepJson::new(swept)),
@@ -466,7 +476,7 @@ fn print(arguments: &SweepArguments, swept: &SweepResult, folder: Option<&Path>)
 }
 
 /// `folder` contains the files, if they were written.
-pub(super) fn print_tables(swept: &SweepResult, details: bool, folder: Option<&Path>) {
+fn print_tables(swept: &SweepResult, details: bool, folder: Option<&Path>) {
     let render = if details {
         table::render
     } else {
@@ -493,7 +503,7 @@ fn report_incomplete(
     let seeds = swept.data.seeds.len() as u64;
     let mut exit = Exit::of(DrillOutcome::Inconclusive);
     if seeds > 0 {
-        exit = exit.max(print(arguments, swept, None));
+        exit = exit.max(print(arguments.format, arguments.details, swept, None));
     }
     let (done, all) = (grouped(seeds), grouped(sweep.seed_count()));
     let shown = folder.display();

@@ -43,7 +43,27 @@ fn gauge(name: &str, help: &str, samples: impl IntoIterator<Item = Sample>) -> S
     }
 }
 
+fn end(is_complete: bool, unix_s: u64) -> String {
+    let only = |value| [(String::new(), Some(value))];
+    gauge(
+        "complete",
+        "0 if the rehearsal was interrupted, or could not begin.",
+        only(f64::from(is_complete)),
+    ) + &gauge(
+        "timestamp_seconds",
+        "When the rehearsal ended.",
+        only(unix_s as f64),
+    )
+}
+
 impl Rehearsal {
+    /// If the cluster is down or does not answer, an alert still needs a gauge.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn prometheus_without_runs(unix_s: u64) -> String {
+        end(false, unix_s)
+    }
+
     /// `unix_s` is when it was made.
     #[must_use]
     pub fn prometheus(&self, unix_s: u64) -> String {
@@ -115,16 +135,7 @@ impl Rehearsal {
                 "Changes in the plan.",
                 only(self.plan.as_ref().map(|it| it.changes.len())),
             ),
-            gauge(
-                "complete",
-                "0 if the rehearsal was interrupted.",
-                only(Some(usize::from(!self.is_interrupted))),
-            ),
-            gauge(
-                "timestamp_seconds",
-                "When the rehearsal ended.",
-                [(String::new(), Some(unix_s as f64))],
-            ),
+            end(!self.is_interrupted, unix_s),
         ]
         .concat()
     }

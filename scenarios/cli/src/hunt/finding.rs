@@ -100,7 +100,7 @@ impl Finding {
     }
 
     pub(super) fn text(&self, folder: &Path) -> String {
-        let Shrunk { case, alarm, .. } = &self.shrunk;
+        let alarm = &self.shrunk.alarm;
         let rule = match alarm.kind {
             AlarmKind::Broken(_) if alarm.is_crash() => "no server crashes",
             AlarmKind::Broken(invariant) => invariant.rule(),
@@ -121,9 +121,22 @@ impl Finding {
         for note in &self.notes {
             let _ = writeln!(text, "{}", line(format!("  {note}")));
         }
-        let command = repeat(&self.file(folder), case.seed, self.server_arguments());
+        let command = self.command(folder);
         let _ = writeln!(text, "  {command}");
         text
+    }
+
+    fn command(&self, folder: &Path) -> String {
+        repeat(
+            &self.file(folder),
+            self.shrunk.case.seed,
+            self.server_arguments(),
+        )
+    }
+
+    pub(super) fn json(&self, folder: &Path) -> serde_json::Value {
+        let alarm = &self.shrunk.alarm;
+        serde_json::json!({"alarm": alarm, "story": alarm.story, "seeds": self.seeds, "repeat": self.command(folder)})
     }
 
     pub(super) fn save(&self, arguments: &HuntArguments) -> Result<(), String> {

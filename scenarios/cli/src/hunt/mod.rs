@@ -12,12 +12,12 @@ use redrill::reports::text::counted;
 use redrill_node::Engine;
 
 use self::finding::Finding;
-pub(super) use self::page::merged_page;
+pub(super) use self::page::{HuntJson, merged_page};
 use self::page::{how_to_accept, known_findings, main_reasons, summary, unseen, verdict};
 use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
-use super::{Exit, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, output};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
@@ -80,6 +80,9 @@ pub(crate) struct HuntArguments {
     /// The file of regressions.
     #[arg(long, default_value = "redrill-regressions.toml", value_name = "FILE")]
     regressions: PathBuf,
+    /// The format of the results on standard output.
+    #[arg(long, value_enum, default_value_t = Format::Human)]
+    format: Format,
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]
     jobs: Option<NonZeroUsize>,
@@ -176,11 +179,12 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     // One of many machines may get no seed.
     let nothing_ran = report.hunted.runs == 0 && regressions.is_empty() && report.parts.is_empty();
     let outcome = outcome(&report, !news.is_empty());
-    let mut page = verdict(if nothing_ran {
+    let shown = if nothing_ran {
         DrillOutcome::Inconclusive
     } else {
         outcome
-    });
+    };
+    let mut page = verdict(shown);
     page += &summary(&report);
     for example in examples::still_broken(&report, &arguments.out) {
         page.extend(["  ", &example.command, "\n"]);
@@ -191,11 +195,21 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
     }
-    output::result(&(page + &unseen(&report)));
+    page += &unseen(&report);
+    let found = news
+        .iter()
+        .map(|finding| finding.json(&arguments.out))
+        .collect();
+    let printed = HuntJson {
+        outcome: shown,
+        found,
+        report: &report,
+    }
+    .print(arguments.format, &page);
     let errors = save(arguments, &hunt, &report, &news);
     errors.iter().for_each(|error| output::error(error));
     let saved = errors.first().map_or(Exit::Pass, |_| Exit::Usage);
-    let exit = Exit::of(outcome).max(saved);
+    let exit = Exit::of(outcome).max(saved).max(printed);
     match nothing_ran {
         true => Ok(exit.max(Exit::NothingRan.because("no drill ran"))),
         false => Ok(exit),

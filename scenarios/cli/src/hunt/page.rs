@@ -1,4 +1,4 @@
-//! The result of a hunt as text for the terminal.
+//! The result of a hunt on standard output.
 
 use std::cmp::Reverse;
 use std::fmt::Write as _;
@@ -10,6 +10,24 @@ use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped}
 
 use super::examples::{known_bugs, known_file};
 use super::{HuntArguments, file_name, real, repeat};
+use crate::{Exit, Format, output};
+
+/// `hunt.json`, with what only the page adds to it.
+#[derive(serde::Serialize)]
+pub(crate) struct HuntJson<'a> {
+    pub(crate) outcome: DrillOutcome,
+    /// The smallest drills of new alarms.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) found: Vec<serde_json::Value>,
+    #[serde(flatten)]
+    pub(crate) report: &'a HuntReport,
+}
+
+impl HuntJson<'_> {
+    pub(crate) fn print(&self, format: Format, page: &str) -> Exit {
+        output::print_as(format, self, || page.to_owned())
+    }
+}
 
 /// The first line.
 pub(super) fn verdict(outcome: DrillOutcome) -> String {

@@ -11,7 +11,7 @@ use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::search::{Search, progress};
-use super::{file_name, how_to_accept, main_reasons, repeat, save_report, verdict};
+use super::{HuntJson, file_name, how_to_accept, main_reasons, repeat, save_report, verdict};
 use crate::exit::OrExit;
 use crate::{Exit, files, output};
 
@@ -65,9 +65,14 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
         None if found.passed() && !report.interrupted => DrillOutcome::Pass,
         None => DrillOutcome::Inconclusive,
     };
-    output::result(&(verdict(outcome) + &page));
+    let printed = HuntJson {
+        outcome,
+        found: Vec::new(),
+        report: &report,
+    }
+    .print(arguments.format, &(verdict(outcome) + &page));
     errors.iter().for_each(|error| output::error(error));
-    Ok(Exit::of(outcome).max(errors.first().map_or(Exit::Pass, |_| Exit::Usage)))
+    Ok(Exit::of(outcome).max(errors.first().map_or(printed, |_| Exit::Usage)))
 }
 
 fn search_and_shrink(
