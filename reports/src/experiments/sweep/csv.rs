@@ -20,7 +20,7 @@ const YEARLY: [Measure; 3] = [
 
 /// Writes one row per run, in the order of configurations and seeds. For measures with several
 /// values per run, the column contains the highest one. `inf` marks values that had not ended when
-/// the run did. Cells without a value are empty. The last column names the columns whose numbers are only lower bounds.
+/// the run did. Cells without a value are empty. `lower_bounds` names the columns whose numbers are only lower bounds.
 #[must_use]
 pub fn csv(sweep: &Sweep) -> String {
     let axes = &sweep.data.axes;
@@ -36,10 +36,8 @@ pub fn csv(sweep: &Sweep) -> String {
     ] {
         head.push(name.to_owned());
     }
-    head.extend(AnyMeasure::ALL.iter().map(|&measure| match measure.per() {
-        Per::Run => measure_key(measure),
-        Per::Failover | Per::Mistake => format!("{}_greatest", measure_key(measure)),
-    }));
+    let (first, later) = measure_columns();
+    head.extend(first.iter().copied().map(title));
     head.extend(
         YEARLY
             .iter()
@@ -47,6 +45,7 @@ pub fn csv(sweep: &Sweep) -> String {
     );
     head.extend(CAUSES.iter().map(|cause| format!("lost_{cause}")));
     head.push("lower_bounds".to_owned());
+    head.extend(later.iter().copied().map(title));
     let mut rows = vec![head];
     for (index, configuration) in sweep.data.configurations.iter().enumerate() {
         let mut begin = vec![index.to_string()];
@@ -75,10 +74,12 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         cell(run.trace_hash),
         cell(measures.map(unanswered_outages)),
     ];
-    cells.extend(AnyMeasure::ALL.iter().map(|&measure| {
+    let greatest = |&measure: &AnyMeasure| {
         let values = values(measure, measures.as_slice());
         cell(values.into_iter().max_by(f64::total_cmp))
-    }));
+    };
+    let (first, later) = measure_columns();
+    cells.extend(first.iter().map(greatest));
     cells.extend(YEARLY.map(|measure| cell(per_year(measure, run).filter(|_| has_rates))));
     cells.extend(CAUSES.iter().map(|cause| {
         let lost = |it: &Measures| it.lost_by_cause.get(*cause).copied();
@@ -88,7 +89,20 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         |measure: &&AnyMeasure| measures.is_some_and(|run| run.why_incomplete(**measure).is_some());
     let incomplete = AnyMeasure::ALL.iter().filter(is_incomplete);
     cells.push(Vec::from_iter(incomplete.map(|it| measure_key(*it))).join(" "));
+    cells.extend(later.iter().map(greatest));
     cells
+}
+
+/// Scripts count columns, so the measures that came after `stale-reads` are at the end.
+fn measure_columns() -> (&'static [AnyMeasure], &'static [AnyMeasure]) {
+    AnyMeasure::ALL.split_at(AnyMeasure::StaleReads as usize + 1)
+}
+
+fn title(measure: AnyMeasure) -> String {
+    match measure.per() {
+        Per::Run => measure_key(measure),
+        Per::Failover | Per::Mistake => format!("{}_greatest", measure_key(measure)),
+    }
 }
 
 fn cell(value: Option<impl ToString>) -> String {
