@@ -126,6 +126,15 @@ impl Finding {
         text
     }
 
+    /// Its drill has the story.
+    pub(super) fn brief(&self, folder: &Path) -> String {
+        format!(
+            "\n{}\n  {}\n",
+            wrapped(&self.shrunk.alarm.to_string(), TERMINAL_WIDTH),
+            self.command(folder)
+        )
+    }
+
     fn command(&self, folder: &Path) -> String {
         repeat(
             &self.file(folder),

@@ -80,6 +80,9 @@ pub(crate) struct HuntArguments {
     /// The file of regressions.
     #[arg(long, default_value = "redrill-regressions.toml", value_name = "FILE")]
     regressions: PathBuf,
+    /// Print each problem and each known bug in full, instead of what fits on a screen.
+    #[arg(long)]
+    details: bool,
     /// The format of the results on standard output.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -190,12 +193,31 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         page.extend(["  ", &example.command, "\n"]);
     }
     page += &compared;
-    page += &known_findings(&report, &|name| Some(arguments.out.join(name)));
-    page.extend(news.iter().map(|finding| finding.text(&arguments.out)));
+    let in_full = if arguments.details {
+        news.len()
+    } else {
+        news.len().min(1)
+    };
+    page.extend(
+        news[..in_full]
+            .iter()
+            .map(|finding| finding.text(&arguments.out)),
+    );
+    page.extend(
+        news[in_full..]
+            .iter()
+            .map(|finding| finding.brief(&arguments.out)),
+    );
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
     }
-    page += &unseen(&report);
+    let known = known_findings(&report, &|name| Some(arguments.out.join(name)));
+    page = page::with_rest(
+        page,
+        &report,
+        &(known + &unseen(&report)),
+        arguments.details,
+    );
     let found = news
         .iter()
         .map(|finding| finding.json(&arguments.out))

@@ -134,6 +134,24 @@ pub(super) fn known_findings(
     text
 }
 
+/// Adds the known bugs and the coverage. If they do not fit on a screen, only the names of the bugs are left.
+pub(super) fn with_rest(page: String, report: &HuntReport, rest: &str, details: bool) -> String {
+    const SCREEN_LINES: usize = 40;
+    if details || page.lines().chain(rest.lines()).count() <= SCREEN_LINES {
+        return page + rest;
+    }
+    let names: Vec<_> = known_bugs(report).into_keys().map(|bug| bug.name).collect();
+    let known = if names.is_empty() {
+        String::new()
+    } else {
+        format!("known: {}. ", names.join(", "))
+    };
+    format!(
+        "{page}\n{}\n",
+        wrapped(&(known + "--details prints more."), TERMINAL_WIDTH)
+    )
+}
+
 pub(super) fn unseen(report: &HuntReport) -> String {
     if report.is_of_programs() {
         return report

@@ -83,17 +83,20 @@ pub fn render(sweep: &Sweep, color: bool) -> String {
     with_answer(sweep, color, &parts(sweep, color))
 }
 
-/// The same with only the advice, its table and the notes. Without objectives, the other tables are the result.
+/// The same with only the advice, its table and the notes. Without objectives, it also has the write gaps, or else the costs of a run.
 #[must_use]
 pub fn render_advice(sweep: &Sweep, color: bool) -> String {
-    if !sweep.data.has_goals() {
-        return render(sweep, color);
-    }
     let mut page = Page::new(sweep, color);
     page.configurations();
     page.recovery();
     page.programs();
     page.advice();
+    if !sweep.data.has_goals() {
+        let shown = page.sections.len() + 1;
+        page.gaps();
+        page.costs();
+        page.sections.truncate(shown);
+    }
     page.notes();
     page.line("\n--details prints all tables. The report has them too.");
     with_answer(sweep, color, &with_head(sweep, color, page.sections))
