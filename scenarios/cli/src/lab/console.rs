@@ -38,6 +38,29 @@ pub(super) struct Exchange {
     is_step: bool,
 }
 
+impl Exchange {
+    /// A button of a game answers as a service manager does: it says nothing about the outcome.
+    pub(super) fn of_button(node: &str, verb: &str, at_ms: u32) -> Self {
+        Self {
+            node: node.to_owned(),
+            command: format!("({verb} the process)"),
+            at_ms,
+            reply: "requested".to_owned(),
+            is_error: false,
+            is_step: true,
+        }
+    }
+}
+
+impl State {
+    pub(super) fn add_exchange(&mut self, exchange: Exchange) {
+        if self.console.len() >= MOST_EXCHANGES {
+            self.console.pop_front();
+        }
+        self.console.push_back(exchange);
+    }
+}
+
 impl Question {
     fn as_step(&self, state: &State, is_optional: bool) -> Result<Drill, String> {
         let edit = Edit::Command {
@@ -92,10 +115,7 @@ pub(super) fn ask(lab: &Lab, mut question: Question) -> Result<(), String> {
             is_step.then(|| format!("{}> {}", question.node, shown_command(&question.command))),
             took_ms,
         );
-        if state.console.len() >= MOST_EXCHANGES {
-            state.console.pop_front();
-        }
-        state.console.push_back(Exchange {
+        state.add_exchange(Exchange {
             node: question.node.clone(),
             command: shown_command(&question.command),
             at_ms: question.at_ms,

@@ -13,6 +13,7 @@ use serde::Deserialize;
 
 use self::exercises::Exercise;
 use super::backup::Backup;
+use super::console::Exchange;
 use super::edit::{EFFECT_MS, Edit, Fault};
 use super::history::History;
 use super::state::{Lab, State, Variant};
@@ -168,6 +169,7 @@ impl State {
             None,
         )?;
         self.replace_text(drill.text().to_owned(), None)?;
+        self.add_exchange(Exchange::of_button(node, verb, at_ms));
         self.note_action(at_ms, Some(format!("{verb} {node}")), 0);
         Ok(())
     }
