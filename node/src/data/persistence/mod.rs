@@ -261,8 +261,11 @@ pub(crate) fn log(data: &mut Data, level: LogLevel, line: impl Into<Box<str>>) {
 /// `DEBUG COLD-DATA` has changed the size of the data. The files contain it at once, as if it had always
 /// been there.
 pub(crate) fn cold_data_changed(data: &mut Data) {
-    if data.persistence.aof.state == AofState::Off && data.config.save.is_empty() {
-        return;
+    // Without save points, a replica still has the file of its first sync.
+    let has_sync_file = data.replication.link_state().is_some()
+        && data.config.text_of("repl-diskless-load") == "disabled";
+    if has_sync_file && data.config.save.is_empty() {
+        jobs::keep_received_snapshot(data);
     }
     jobs::save_at_once(data);
 }
