@@ -15,6 +15,7 @@ mod diagnostics;
 mod docs;
 mod evidence;
 mod failures;
+mod habits;
 mod hosts;
 mod import;
 mod incidents;

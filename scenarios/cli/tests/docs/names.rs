@@ -236,10 +236,40 @@ fn commands(code: &str) -> Vec<Vec<String>> {
 
 #[test]
 fn every_command_and_option_in_the_manual_exists() {
+    let mut manual = pages(&[".md", ".yml", ".yaml", ".sh"]);
+    // It has the old names, which `--help` does not list.
+    manual.retain(|page| page.name != "CHANGELOG.md");
+    assert_commands_exist(manual);
+}
+
+#[test]
+fn every_command_and_option_that_a_message_suggests_exists() {
+    let sources = [
+        "scenarios/src",
+        "scenarios/cli/src",
+        "scenarios/tools/src",
+        "reports/src",
+        "sim/src",
+    ]
+    .map(|name| {
+        let text = crate::passwords::files(&root().join(name)).replace("\\\n", " ");
+        let quoted = text
+            .split('`')
+            .filter(|span| span.starts_with("redrill ") && !span.contains('\n'));
+        Page {
+            name: name.to_owned(),
+            folder: root().join(name),
+            text: quoted.collect::<Vec<_>>().join("\n"),
+        }
+    });
+    assert_commands_exist(sources.into());
+}
+
+fn assert_commands_exist(pages: Vec<Page>) {
     let folder = tempfile::tempdir().unwrap();
     let mut helps: BTreeMap<String, String> = BTreeMap::new();
     let mut unknown = Vec::new();
-    for page in pages(&[".md", ".yml", ".yaml", ".sh"]) {
+    for page in pages {
         let code = if page.name.ends_with(".md") {
             let (prose, blocks) = parts(&page.text);
             let blocks = blocks.iter().map(|(_, code)| *code);
