@@ -50,7 +50,7 @@ pub(crate) struct CheckArguments {
     kubernetes: KubernetesArguments,
     /// The folder for the scripts of repairs.
     #[arg(long, short, default_value = REPAIR_FOLDER, value_name = "DIR")]
-    out: PathBuf,
+    pub(crate) out: PathBuf,
     /// The format of the results on standard output.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     format: Format,
@@ -132,7 +132,7 @@ fn imported(
     let import = Import::read(&source, "imported")?;
     let folder = match index {
         0 => arguments.out.clone(),
-        later => format!("{}-{}", arguments.out.display(), later + 1).into(),
+        later => arguments.out.join((later + 1).to_string()),
     };
     let examined = &import.examined;
     let text = &examined.drill.text;

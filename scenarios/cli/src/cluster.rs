@@ -43,19 +43,20 @@ impl ClusterArguments {
     }
 }
 
-/// Whether it is an address or a list of nodes, even a wrong one.
+/// Whether it is an address or a list of nodes, even a wrong one. A pipe can be read only once, so it is a drill.
 pub(crate) fn is_real(given: &Path) -> bool {
-    if given
-        .extension()
+    given == Path::new("-")
+        || is_address(given)
+        || !is_toml(given) && given.is_file() && is_node_list(given)
+}
+
+pub(crate) fn is_address(given: &Path) -> bool {
+    !is_toml(given) && !given.exists() && Target::parse(&given.to_string_lossy()) != Ok(None)
+}
+
+pub(crate) fn is_toml(path: &Path) -> bool {
+    path.extension()
         .is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
-    {
-        false
-    } else if given.exists() {
-        // A pipe can be read only once, so it is a drill.
-        given.is_file() && is_node_list(given)
-    } else {
-        given == Path::new("-") || Target::parse(&given.to_string_lossy()) != Ok(None)
-    }
 }
 
 fn is_node_list(path: &Path) -> bool {

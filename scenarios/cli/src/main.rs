@@ -156,8 +156,8 @@ fn main() -> Exit {
         }
     };
     let exit = execute(cli.command).unwrap_or_else(|exit| exit);
-    if let Some(format) = format {
-        output::end_json(format);
+    if format == Some(Format::Json) {
+        output::end_json();
     }
     exit
 }
@@ -178,7 +178,7 @@ fn import_clusters(command: &mut Command) -> Result<(), Exit> {
         Command::Run(run) => run.cluster.import(None, run.out.as_deref()),
         Command::Serve(serve) => serve.cluster.import(None, serve.out.as_deref()),
         Command::Sweep(sweep) => sweep.cluster.import(None, sweep.out.as_deref()),
-        Command::Check(check) => check.cluster.import(None, None),
+        Command::Check(check) => check.cluster.import(None, Some(&check.out)),
         Command::Runbook(runbook) => runbook.prediction.cluster.import(None, None),
         Command::Incident(incident) => incident
             .prediction
@@ -210,6 +210,9 @@ fn import_clusters(command: &mut Command) -> Result<(), Exit> {
 
 /// An error has been printed already.
 fn execute(mut command: Command) -> Result<Exit, Exit> {
+    if let Command::Run(run) = &command {
+        run.remove_old_junit();
+    }
     import_clusters(&mut command)?;
     Ok(match command {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,

@@ -57,7 +57,8 @@ pub(crate) struct RunArguments {
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
-    /// Limits as in the drill's [expect], for example 'write-gap p99 < 10s, lost-acked-writes == 0'.
+    /// Limits, for example 'write-gap p99 < 10s, lost-acked-writes == 0'. They replace those that the drill's [expect] has
+    /// for the same measures.
     #[arg(long, value_name = "LIMITS")]
     expect: Vec<String>,
     /// The folder for the output files.
@@ -93,6 +94,17 @@ pub(crate) struct RunArguments {
 }
 
 impl RunArguments {
+    /// If nothing runs, CI must not show the results of the last job. Writing the new file reports any error.
+    /// A link may be /dev/stdout.
+    pub(crate) fn remove_old_junit(&self) {
+        if let Some(old) = &self.junit
+            && old.is_file()
+            && !old.is_symlink()
+        {
+            let _ = std::fs::remove_file(old);
+        }
+    }
+
     fn changes(&self) -> Vec<String> {
         let mut changes = super::changes(self.cluster.file.as_deref(), self.engine, &self.set);
         changes.extend(redrill::internal::limits_as_overrides(&self.expect));
@@ -101,14 +113,6 @@ impl RunArguments {
 }
 
 pub(crate) fn run(arguments: &RunArguments) -> Exit {
-    // If nothing runs, CI must not show the results of the last job. Writing the new file reports any error.
-    // A link may be /dev/stdout.
-    if let Some(old) = &arguments.junit
-        && old.is_file()
-        && !old.is_symlink()
-    {
-        let _ = std::fs::remove_file(old);
-    }
     let drill = match read_drill(arguments) {
         Ok(drill) => drill,
         Err(exit) => return exit,

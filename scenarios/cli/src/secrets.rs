@@ -93,14 +93,12 @@ fn values_with_use(matches: &ArgMatches) -> Vec<String> {
             .collect()
     };
     let mut needed = ["pass", "client"].map(values).concat();
-    // With this ending, it is read as a drill.
-    let is_drill = |source: &String| source.to_ascii_lowercase().ends_with(".toml");
     needed.extend(
         ["source", "cluster"]
             .map(values)
             .concat()
             .into_iter()
-            .filter(|source| !is_drill(source)),
+            .filter(|source| crate::cluster::is_address(Path::new(source))),
     );
     let sets_password = |change: &String| {
         let shown = shown_override(change);

@@ -85,6 +85,7 @@ fn a_url_in_place_of_a_file_or_a_name_is_hidden() {
         "run URL",
         "runbook URL",
         "rehearse URL/mine.toml",
+        "tune URL/mine.toml/",
         "incident nodes.txt --nodes URL",
         "replay URL",
         "explain URL",

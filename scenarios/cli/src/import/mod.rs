@@ -94,11 +94,10 @@ impl SourceArguments {
 
     /// The source, if it is a drill already.
     pub(crate) fn drill(&self) -> Result<Option<&Path>, Exit> {
-        let is_drill = |it: &&Path| {
-            it.extension()
-                .is_some_and(|it| it.eq_ignore_ascii_case("toml"))
-        };
-        let drill = self.source.as_deref().filter(is_drill);
+        let drill = self
+            .source
+            .as_deref()
+            .filter(|path| crate::cluster::is_toml(path));
         if drill.is_some()
             && (self.engine.is_some() || !self.config.is_empty() || !self.zone.is_empty())
         {

@@ -117,6 +117,7 @@ fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
 pub(crate) fn is_log(path: &Path) -> bool {
     path.extension()
         .is_some_and(|end| end == "ndjson" || end == "gz")
+        && !crate::cluster::is_address(path)
 }
 
 fn report_of_log(path: &Path) -> Result<String, Exit> {
