@@ -14,12 +14,13 @@ use xxhash_rust::xxh3::Xxh3;
 
 const HIDDEN: &str = ".redrill";
 
-const DEFAULT_FOLDERS: [&str; 2] = ["redrill-out", "redrill-hunt"];
+const DEFAULT_FOLDERS: [&str; 3] = ["redrill-out", "redrill-hunt", "redrill-verify"];
 
 /// Each folder of results has one of these files, with these words near its start.
-const SIGNS: [(&str, &str); 4] = [
+const SIGNS: [(&str, &str); 5] = [
     ("report.html", " · redrill</title>"),
-    ("summary.json", "\"drill\""),
+    ("summary.json", "\"drill\":"),
+    ("sweep.json", "\"drill\":"),
     ("hunt.json", "\"hunted\""),
     ("calibration.json", "\"cell\""),
 ];
@@ -46,7 +47,7 @@ pub(crate) fn claim(path: &Path, new: &Path) -> io::Result<()> {
 /// Removes a file that an earlier result has left, if it is ours.
 pub(crate) fn remove(path: &Path) {
     if path.is_file() && hash(path).and_then(|old| give_up(path, &old)).is_ok() {
-        let _ = fs::remove_file(path);
+        let _ = fs::remove_file(path).and_then(|()| fs::remove_file(hashes_of(path)));
     }
 }
 
@@ -56,7 +57,12 @@ fn give_up(path: &Path, hash: &str) -> io::Result<()> {
         Ok(_) => "it was changed after redrill wrote it",
         Err(_) if is_of_old_release(path) => {
             fs::create_dir_all(path.with_file_name(HIDDEN))?;
-            return fs::copy(path, copy_of(path)).map(drop);
+            fs::copy(path, copy_of(path))?;
+            crate::output::message(&format!(
+                "note: kept the earlier file as {}",
+                copy_of(path).display()
+            ));
+            return Ok(());
         }
         Err(_) => "redrill has not written the file that is there",
     };

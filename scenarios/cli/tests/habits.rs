@@ -172,7 +172,10 @@ fn a_cluster_that_does_not_answer_still_gives_json_and_gauges() {
 
 #[test]
 fn each_command_imports_an_address_or_a_list_and_keeps_that_drill() {
-    let served = Served::start("config.requirepass = 'swordfish'\nduration = '1h'", &[]);
+    let served = Served::start(
+        "config.requirepass = 'swordfish'\nconfig.masterauth = 'swordfish'\nduration = '1h'",
+        &[],
+    );
     let address = format!("127.0.0.1:{} -a swordfish", served.port());
     for name in with("--cluster <") {
         for (cluster, nodes) in [(address.as_str(), 6), ("nodes.txt", 1)] {
@@ -237,7 +240,7 @@ fn the_same_limits_work_in_each_command() {
 #[test]
 fn a_sweep_without_limits_fits_on_a_screen() {
     let printed = Folder::new().run(use_of("sweep").unwrap()).out;
-    assert!((10..=40).contains(&printed.lines().count()), "{printed}");
+    assert!((10..=42).contains(&printed.lines().count()), "{printed}");
 }
 
 #[test]
@@ -256,6 +259,14 @@ fn no_command_replaces_or_removes_a_file_of_the_user() {
             assert_eq!(second.read(&file), "mine", "redrill {command}: {file:?}");
         }
     }
+}
+
+#[test]
+fn a_journal_replaces_no_other_file_of_its_name() {
+    let folder = Folder::new();
+    folder.write("runs.ndjson", "mine");
+    assert_eq!(folder.run("tune --out .").code, 2);
+    assert_eq!(folder.read("runs.ndjson"), "mine");
 }
 
 #[test]

@@ -114,7 +114,14 @@ fn run(
 ) -> Result<HuntReport, String> {
     let out = arguments.out.join("baseline");
     // If the other build fails, we must not read the result of an earlier hunt.
-    crate::own_files::remove(&out.join("hunt.json"));
+    let result = out.join("hunt.json");
+    crate::own_files::remove(&result);
+    if result.exists() {
+        return Err(format!(
+            "{} is in the way. Move it, or choose another --out",
+            result.display()
+        ));
+    }
     let mut command = Command::new(old);
     command.arg("hunt").args(&arguments.drill);
     command.args(["--seeds", &format!("{}..{}", seeds.start, seeds.end)]);
@@ -136,7 +143,7 @@ fn run(
         .arg(out.join("regressions.toml"));
     let said = run_within(&mut command, budget)
         .map_err(|error| format!("cannot run {}: {error}", old.display()))?;
-    read(&out.join("hunt.json")).map_err(|why| {
+    read(&result).map_err(|why| {
         let said = said.lines().find(|line| !line.trim().is_empty());
         said.map_or(why, |said| format!("{} failed: {said}", old.display()))
     })

@@ -129,7 +129,7 @@ impl Journal {
             header.clone_into(&mut text);
         }
         if finished.is_empty() || text.len() != size {
-            let new = path.with_extension("new");
+            let new = path.with_file_name(".redrill-runs.new");
             let written = std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path));
             written.map_err(failed)?;
         }
@@ -168,6 +168,8 @@ fn whole_lines(mut text: String) -> String {
     let end = text.rfind('\n').map_or(0, |at| at + 1);
     match serde_json::from_str::<IgnoredAny>(&text[end..]) {
         Ok(_) => text.push('\n'),
+        // Unless it begins like a header, the only line is somebody else's.
+        Err(_) if end == 0 && !text.starts_with('{') => {}
         Err(_) => text.truncate(end),
     }
     text
