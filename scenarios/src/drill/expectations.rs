@@ -179,9 +179,18 @@ const USAGE: &str = "write a statistic, a comparison and a bound, as in \"p(99) 
 
 fn parse(text: &str, measure: AnyMeasure) -> Result<Expectation<AnyMeasure>, ParseError> {
     let (comparison, symbol) = comparison(text, USAGE)?;
-    let statistic =
-        statistic(text[..symbol.start].trim()).map_err(|error| error.at(0..symbol.start))?;
     let bound_text = text[symbol.end..].trim();
+    // Without a statistic, each value must meet the limit.
+    let statistic = match (text[..symbol.start].trim(), comparison) {
+        ("", Comparison::Greater | Comparison::GreaterOrEqual) => Ok(Statistic::Min),
+        ("", Comparison::Equal) if bound_text != "0" => Err(ParseError::new(
+            "this expectation has no statistic",
+            "expected a statistic",
+        )
+        .help(USAGE)),
+        (written, _) => statistic(written),
+    };
+    let statistic = statistic.map_err(|error| error.at(0..symbol.start))?;
     let bound_at = text.len() - text[symbol.end..].trim_start().len();
     let bound = bound(bound_text, statistic, measure)
         .map_err(|error| error.at(bound_at..bound_at + bound_text.len()))?;
@@ -340,7 +349,13 @@ mod tests {
         assert_eq!(time("max < 5sek").unwrap_err().range, Some(6..10));
         assert!(time("max 5s").is_err());
         assert!(time("p(101) < 5s").is_err());
-        assert!(time("< 5s").is_err());
+        assert!(time("== 5s").is_err());
         assert!(time("max <").is_err());
+    }
+
+    #[test]
+    fn a_limit_without_a_statistic_is_for_each_value() {
+        assert_eq!(time("< 5s").unwrap().statistic, Statistic::Max);
+        assert_eq!(time("> 5s").unwrap().statistic, Statistic::Min);
     }
 }

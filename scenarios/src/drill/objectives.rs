@@ -37,7 +37,11 @@ pub fn limits_as_overrides(lists: &[String]) -> Vec<String> {
         .flat_map(|list| list.split(','))
         .map(|text| {
             let name = name_in(text);
-            (&text[name.clone()], text[name.end..].trim())
+            let written = &text[name.clone()];
+            (
+                expectations::measure_of(written).map_or(written, |measure| measure.name()),
+                text[name.end..].trim(),
+            )
         })
         .collect();
     let mut overrides: Vec<_> = limits

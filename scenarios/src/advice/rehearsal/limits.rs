@@ -27,7 +27,7 @@ fn limit(text: &str) -> Option<Limit> {
         ("outage" | "coverage-gap", ..) => (Limited::Outage, comparison, bound),
         ("loss", ..) => (Limited::Loss, comparison, bound),
         // A rehearsal has its own clients, so no other number of writes says anything about yours.
-        ("lost-acked-writes", "<", "1") | ("lost-acked-writes", "<=" | "==", "0") => {
+        ("lost-acked-writes", "<", "1") | ("lost-acked-writes", "<=" | "==" | "=", "0") => {
             (Limited::Loss, "==", "0")
         }
         _ => return None,
