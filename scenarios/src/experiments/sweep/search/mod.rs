@@ -288,7 +288,7 @@ impl Search {
     }
 
     fn trial(&self, key: &Key) -> Result<Trial, RunError> {
-        let Variant { scenario, set } = match self.variant(&self.lines[key.line], &key.value) {
+        let Variant { mut scenario, set } = match self.variant(&self.lines[key.line], &key.value) {
             Ok(variant) => variant,
             Err(bad) => {
                 let why = bad.errors.first().map(|error| error.message().to_owned());
@@ -296,6 +296,10 @@ impl Search {
             }
         };
         let command = self.invocation(set).repeat(key.seed);
+        // What a run measures depends on its limits.
+        if let Limits::Given(limits) = &self.limits {
+            scenario.set_expectations(&[scenario.all_expectations(), limits.clone()].concat());
+        }
         let run = run(&scenario, key.seed, self.world);
         let summary = judge(&scenario, key.seed, &|_| (), run, &command, &|_| ())?;
         Ok(self.limits.judge(&scenario, &summary))

@@ -157,22 +157,17 @@ fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, Inval
     })
 }
 
-/// A fault that is too short for a failover has no failover time, and so stays below any limit. That differs from an outage
-/// that no client has measured.
+/// A fault that is too short for a failover has no failover time, and so stays below any limit. Gaps are judged as in any run.
 fn had_no_occasion(
     limit: &Expectation<AnyMeasure>,
     result: &EvaluatedExpectation<AnyMeasure>,
     run: &Measures,
 ) -> bool {
     let is_upper = matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual);
-    let is_unmeasured =
-        |clients: AnyMeasure| !run.outages.is_empty() || run.why_incomplete(clients).is_some();
-    let lacks_clients = limit.measure == AnyMeasure::WriteGap
-        && is_unmeasured(AnyMeasure::WriteUnavailability)
-        || limit.measure == AnyMeasure::ReadGap && is_unmeasured(AnyMeasure::ReadUnavailability);
+    let is_gap = [AnyMeasure::WriteGap, AnyMeasure::ReadGap].contains(&limit.measure);
     let is_empty =
         result.samples == 0 && result.why_incomplete.is_none() && run.failovers.is_empty();
-    is_upper && limit.measure.per() != Per::Run && is_empty && !lacks_clients
+    is_upper && limit.measure.per() != Per::Run && is_empty && !is_gap
 }
 
 /// The same words for all runs that fail in the same way.
