@@ -38,7 +38,7 @@ impl RealServers {
             Some((name, path)) => {
                 let unknown = || {
                     refused(&format!(
-                        "there is no engine `{name}`. `redrill engines` lists them"
+                        "there is no engine `{name}`. `redrill upgrade --help` lists them"
                     ))
                 };
                 let engine = Engine::from_name(name).ok_or_else(unknown)?;
