@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::trace::{Event, NodeNumber, Record};
@@ -17,9 +18,9 @@ const DIRECTIVES: [&str; 3] = [
 #[derive(Debug, Default)]
 pub(crate) struct Announcements {
     /// What `CONFIG SET` has changed since each node started.
-    settings: BTreeMap<NodeNumber, BTreeMap<&'static str, String>>,
+    settings: LiteMap<NodeNumber, BTreeMap<&'static str, String>>,
     /// Replicas that gave up a working connection for a new address of their master, and have had none since.
-    redirected: BTreeMap<NodeNumber, NodeNumber>,
+    redirected: LiteMap<NodeNumber, NodeNumber>,
 }
 
 impl Announcements {

@@ -1,7 +1,6 @@
 //! What the nodes reported on the way to a promotion, and which masters could vote.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{
     Fact, FailoverKind, FailoverObstacle, NodeId, RoleChange, SlotRange, VoteRefusal,
 };
@@ -45,11 +44,11 @@ pub(crate) struct Elections {
 
 /// Events with their times, by the node that they concern.
 #[derive(Debug)]
-pub(crate) struct ByNode<T>(BTreeMap<NodeNumber, Vec<(u64, T)>>);
+pub(crate) struct ByNode<T>(LiteMap<NodeNumber, Vec<(u64, T)>>);
 
 impl<T> Default for ByNode<T> {
     fn default() -> Self {
-        Self(BTreeMap::new())
+        Self(LiteMap::new())
     }
 }
 
@@ -106,7 +105,7 @@ pub(crate) struct Election {
     pub(crate) votes: u16,
     /// The other masters that have neither refused, nor has their vote arrived.
     pub(crate) silent: Vec<NodeNumber>,
-    pub(crate) refusals: BTreeMap<NodeNumber, VoteRefusal>,
+    pub(crate) refusals: LiteMap<NodeNumber, VoteRefusal>,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::trace::{
     Event, FaultEvent, FaultKind, FaultSource, FaultTargets, NodeNumber, PauseKind, Record, Trace,
@@ -51,13 +52,13 @@ impl Fault {
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     /// The first fault of each source, and until when the source was active.
-    pub(crate) sources: BTreeMap<FaultSource, (Fault, Span)>,
+    pub(crate) sources: LiteMap<FaultSource, (Fault, Span)>,
     /// The faults that still act on each node, the oldest first.
     hits: BTreeMap<NodeNumber, Vec<Fault>>,
     /// When each node last answered the operator.
-    replied_us: BTreeMap<NodeNumber, u64>,
+    replied_us: LiteMap<NodeNumber, u64>,
     /// The command that each node has not answered yet. The step of a `preStop` hook ends before that.
-    pub(super) unanswered: BTreeMap<NodeNumber, Fault>,
+    pub(super) unanswered: LiteMap<NodeNumber, Fault>,
 }
 
 impl Faults {

@@ -1,7 +1,8 @@
 //! Each node over time: its settings, its status, and when it was absent.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, SlotRange};
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
@@ -44,7 +45,7 @@ pub(super) struct Node {
     /// The settings of its next start.
     saved_settings: Settings,
     /// The step that last set each directive.
-    pub(super) set_by: BTreeMap<String, Fault>,
+    pub(super) set_by: LiteMap<String, Fault>,
     absences: Vec<Absence>,
 }
 
@@ -72,7 +73,7 @@ impl Nodes {
             detached: Changes::default(),
             settings: Changes::new(node.settings),
             saved_settings: node.settings,
-            set_by: BTreeMap::new(),
+            set_by: LiteMap::new(),
             absences: Vec::new(),
         });
         Self {

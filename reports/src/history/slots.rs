@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::{Fact, SLOT_COUNT, SlotRange, SlotSet};
 use redrill_sim::checkers::{ClusterModel, LossCause, LossLedger};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
@@ -62,7 +63,7 @@ pub(crate) struct Slots {
     /// What each node claims now.
     claimed: Vec<Vec<SlotRange>>,
     /// The shards that replicas have taken over. Any other master has a shard of its own.
-    inherited: BTreeMap<NodeNumber, NodeNumber>,
+    inherited: LiteMap<NodeNumber, NodeNumber>,
 }
 
 impl Slots {
@@ -70,7 +71,7 @@ impl Slots {
         Self {
             claims: BTreeMap::from([(0, Vec::new())]),
             claimed: vec![Vec::new(); header.nodes.len()],
-            inherited: BTreeMap::new(),
+            inherited: LiteMap::new(),
         }
     }
 

@@ -1,8 +1,9 @@
 //! What the event log of a steered run has said so far.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, NodeId};
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{
@@ -31,12 +32,12 @@ pub(super) struct Promotion {
 pub(super) struct Happenings {
     records_read: usize,
     /// By step.
-    pub(super) began_us: BTreeMap<u16, u64>,
+    pub(super) began_us: LiteMap<u16, u64>,
     /// Why a step had no effect.
-    pub(super) missed: BTreeMap<u16, String>,
+    pub(super) missed: LiteMap<u16, String>,
     pub(super) last_fault_us: Option<u64>,
     /// The faults that cut links now, with their sentences.
-    pub(super) cuts: BTreeMap<FaultSource, String>,
+    pub(super) cuts: LiteMap<FaultSource, String>,
     pub(super) paused: BTreeSet<NodeNumber>,
     /// The nodes that were told to shut down, and may still wait for their replicas.
     pub(super) stopping: BTreeSet<NodeNumber>,

@@ -1,9 +1,9 @@
 //! What a node believes at one moment.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use litemap::LiteMap;
 use redrill_node::{NodeFlags, NodeId, SlotSet};
 use redrill_sim::director::status::{Info, Peer};
 use redrill_sim::select::Roles;
@@ -21,7 +21,7 @@ pub struct NodeView {
     is_paused: bool,
     info: Option<Info>,
     /// Its `CLUSTER NODES`.
-    table: BTreeMap<NodeId, Line>,
+    table: LiteMap<NodeId, Line>,
     names: Arc<[String]>,
     roles: Roles,
 }

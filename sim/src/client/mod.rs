@@ -28,8 +28,7 @@ mod sources;
 mod tests;
 mod writer;
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::Word;
 use redrill_node::{CommandLine, Reply, Slot};
 
@@ -50,7 +49,7 @@ pub struct Client {
     kind: Kind,
     logins: Logins,
     /// How many replies to `AUTH` are still to come on new connections.
-    logging_in: BTreeMap<ConnectionId, usize>,
+    logging_in: LiteMap<ConnectionId, usize>,
 }
 
 #[derive(Debug)]
@@ -130,7 +129,7 @@ impl Client {
         Self {
             kind,
             logins: Logins::default(),
-            logging_in: BTreeMap::new(),
+            logging_in: LiteMap::new(),
         }
     }
 

@@ -1,8 +1,9 @@
 //! The pipelined client: sends operations at a fixed rate, whether earlier ones have finished or
 //! not.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
+use litemap::LiteMap;
 use redrill_node::Word;
 use redrill_node::{CommandLine, Reply};
 
@@ -51,7 +52,7 @@ pub(super) struct Pipeline {
     refresh: Refresh,
     /// If the slot map is refreshed only periodically: the interval, and this client's random offset.
     refresh_period_us: Option<(u64, u64)>,
-    suspect_until_us: BTreeMap<NodeNumber, u64>,
+    suspect_until_us: LiteMap<NodeNumber, u64>,
 }
 
 #[derive(Debug)]
@@ -121,7 +122,7 @@ impl Pipeline {
                 let mut phase = (setup.streams).stream(Purpose::ClientPhase, setup.number.into());
                 (interval_us, phase.below(interval_us))
             }),
-            suspect_until_us: BTreeMap::new(),
+            suspect_until_us: LiteMap::new(),
         }
     }
 

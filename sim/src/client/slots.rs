@@ -1,7 +1,6 @@
 //! The slot cache of a client, and the errors that change it. The audit uses it too.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Reply, SLOT_COUNT, Slot};
 
 use crate::log::trace::NodeNumber;
@@ -15,7 +14,7 @@ const NO_NODE: NodeNumber = NodeNumber::MAX;
 #[derive(Debug)]
 pub(crate) struct Slots {
     masters: Box<[NodeNumber; SLOT_COUNT]>,
-    replicas: BTreeMap<NodeNumber, Vec<NodeNumber>>,
+    replicas: LiteMap<NodeNumber, Vec<NodeNumber>>,
 }
 
 /// The error replies that clients handle.
@@ -37,7 +36,7 @@ impl Slots {
     pub(crate) fn unknown() -> Self {
         Self {
             masters: Box::new([NO_NODE; SLOT_COUNT]),
-            replicas: BTreeMap::new(),
+            replicas: LiteMap::new(),
         }
     }
 

@@ -1,7 +1,8 @@
 //! The writer: a client with one operation in flight, which asks other nodes while it waits.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use litemap::LiteMap;
 use redrill_node::{Reply, Slot};
 
 use super::connections::Connections;
@@ -37,7 +38,7 @@ pub(super) struct Writer {
     owners: Vec<NodeNumber>,
     /// The nodes to ask. A spare node may belong to another cluster, so it is added when it has been an owner.
     others: VecDeque<NodeNumber>,
-    suspect_until_us: BTreeMap<NodeNumber, u64>,
+    suspect_until_us: LiteMap<NodeNumber, u64>,
     connections: Connections,
     task: Option<Task>,
 }
@@ -98,7 +99,7 @@ impl Writer {
             others: ((0..).zip(setup.nodes))
                 .filter_map(|(number, node)| (!node.is_spare).then_some(number))
                 .collect(),
-            suspect_until_us: BTreeMap::new(),
+            suspect_until_us: LiteMap::new(),
             connections: Connections::default(),
             task: None,
         }

@@ -39,6 +39,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use litemap::LiteMap;
 use redrill_node::{NodeId, SlotSet};
 
 use crate::client::WrittenKey;
@@ -107,13 +108,13 @@ pub struct Director<'a> {
     assigned: SlotSet,
     spares: spares::Spares,
     due: BTreeSet<(u64, Due)>,
-    active: BTreeMap<FaultSource, Ending>,
+    active: LiteMap<FaultSource, Ending>,
     triggers: Vec<PendingTrigger>,
     /// Number of records that were compared with the triggers.
     records_seen: usize,
     sent: BTreeMap<CommandId, SentCommand>,
     next_command_id: u32,
-    load_factors: BTreeMap<FaultSource, f64>,
+    load_factors: LiteMap<FaultSource, f64>,
     weather: WeatherState,
     supervision: supervisor::Supervision<'a>,
     /// For each process that is paused by a signal, the faults that pause it.
@@ -127,9 +128,9 @@ pub struct Director<'a> {
     /// The keys that stand for the data from before the run.
     old_keys: Vec<WrittenKey>,
     /// What will be different when a process starts again.
-    changes: BTreeMap<NodeNumber, NodeChange>,
+    changes: LiteMap<NodeNumber, NodeChange>,
     /// The fault that asked for the last change of each node.
-    changed_by: BTreeMap<NodeNumber, FaultSource>,
+    changed_by: LiteMap<NodeNumber, FaultSource>,
     addresses: Addresses,
     exam: Option<Exam>,
     /// Whether the drill has an exam, or the cluster has got its last chance.
@@ -238,12 +239,12 @@ impl<'a> Director<'a> {
             assigned: slots.collect(),
             spares: spares::Spares::of(&scenario.cluster.nodes),
             due: BTreeSet::new(),
-            active: BTreeMap::new(),
+            active: LiteMap::new(),
             triggers: Vec::new(),
             records_seen: 0,
             sent: BTreeMap::new(),
             next_command_id: 0,
-            load_factors: BTreeMap::new(),
+            load_factors: LiteMap::new(),
             weather: WeatherState::default(),
             supervision: supervisor::Supervision::of(scenario),
             paused_by: BTreeMap::new(),
@@ -252,8 +253,8 @@ impl<'a> Director<'a> {
             prelude: Prelude::NotBegun,
             is_repairing: false,
             old_keys: Vec::new(),
-            changes: BTreeMap::new(),
-            changed_by: BTreeMap::new(),
+            changes: LiteMap::new(),
+            changed_by: LiteMap::new(),
             addresses,
             exam: None,
             is_examined: scenario.has_exam,

@@ -3,7 +3,9 @@
 //! A step that is added must give the same events as if the drill had had it from the start. So it gets the number that it
 //! would have in the file, its time counts from the start of the drill, and its random choices come from the same streams.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
 
 use super::plan::due_us;
 use super::select::Roles;
@@ -32,7 +34,7 @@ pub(super) struct Steering {
     /// The steps with `wait` that are done.
     pub(super) waited: BTreeSet<u16>,
     /// The last answer to a command of each step that was added.
-    answers: BTreeMap<u16, Option<Answer>>,
+    answers: LiteMap<u16, Option<Answer>>,
     /// The drill with the steps that were added.
     pub(super) whole: Option<Scenario>,
 }

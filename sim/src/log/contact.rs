@@ -4,8 +4,9 @@
 //! every segment is as dead as one that is cut. So the worlds record the network's own answer after each change.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
 
 use crate::log::trace::{Event, Evidence, FaultEvent, FaultSource, Header, Phase, Record};
@@ -33,7 +34,7 @@ pub trait Reach {
 
 /// The pairs without contact, as recorded so far.
 #[derive(Debug, Default)]
-pub(crate) struct RecordedContact(BTreeMap<Port, BTreeSet<Pair>>);
+pub(crate) struct RecordedContact(LiteMap<Port, BTreeSet<Pair>>);
 
 impl RecordedContact {
     /// What has changed on a port since the last call. The first `nodes` hosts are nodes.
@@ -57,7 +58,7 @@ impl RecordedContact {
 pub struct BusContact {
     is_recorded: bool,
     nodes: usize,
-    cut_by: BTreeMap<FaultSource, Vec<Pair>>,
+    cut_by: LiteMap<FaultSource, Vec<Pair>>,
     cut: BTreeSet<Pair>,
 }
 
@@ -67,7 +68,7 @@ impl BusContact {
         Self {
             is_recorded: header.has(Evidence::Contact),
             nodes: header.nodes.len(),
-            cut_by: BTreeMap::new(),
+            cut_by: LiteMap::new(),
             cut: BTreeSet::new(),
         }
     }
@@ -116,7 +117,7 @@ mod tests {
         let mut contact = BusContact {
             is_recorded: false,
             nodes: 2,
-            cut_by: BTreeMap::new(),
+            cut_by: LiteMap::new(),
             cut: BTreeSet::new(),
         };
         let mut read = |event| {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, SavedState, SleepReason};
 
 use crate::log::attempt::Attempt;
@@ -19,10 +20,10 @@ pub struct Recorder {
     records: Vec<Record>,
     reads: Vec<Read>,
     answers: BTreeMap<CommandId, Answer>,
-    saving: BTreeMap<NodeNumber, (u64, u64)>,
-    paused: BTreeMap<NodeNumber, PauseReasons>,
+    saving: LiteMap<NodeNumber, (u64, u64)>,
+    paused: LiteMap<NodeNumber, PauseReasons>,
     /// How often each node has started.
-    starts: BTreeMap<NodeNumber, u32>,
+    starts: LiteMap<NodeNumber, u32>,
     contact: RecordedContact,
 }
 

@@ -3,7 +3,7 @@
 //! The process runs in a slice at the start of each period, and waits for the rest of it. That is how
 //! Linux enforces the CPU limit of a container.
 
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 use crate::machine::network::FaultNumber;
 
@@ -16,7 +16,7 @@ const MIN_SLICE_US: u64 = 1_000;
 #[derive(Debug, Default)]
 pub(crate) struct Processor {
     /// The share of the time that each fault takes. Several take it from what the others leave.
-    taken: BTreeMap<FaultNumber, f64>,
+    taken: LiteMap<FaultNumber, f64>,
 }
 
 impl Processor {

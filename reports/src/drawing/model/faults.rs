@@ -4,8 +4,9 @@
 //! react are listed one by one; the others are grouped by kind.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_sim::trace::{
     ClientNumber, Event, FaultEvent, FaultKind, FaultSource, NodeNumber, Phase, ProcessChange,
     Trace,
@@ -114,7 +115,7 @@ impl WeatherGroup {
 pub(super) fn faults(trace: &Trace, run: Span) -> (Vec<FaultBand>, Vec<WeatherGroup>) {
     let mut bands = all(trace, run);
     let notable = notable(trace, &bands);
-    let mut groups: BTreeMap<WeatherKind, Vec<Span>> = BTreeMap::new();
+    let mut groups: LiteMap<WeatherKind, Vec<Span>> = LiteMap::new();
     bands.retain(|band| match band.weather {
         Some(kind) if !notable.contains(&band.source) => {
             groups.entry(kind).or_default().push(band.span);
@@ -148,7 +149,7 @@ fn notable(trace: &Trace, bands: &[FaultBand]) -> BTreeSet<FaultSource> {
 /// All faults of a run. A fault that is never undone lasts until the `Converge` phase or the end.
 fn all(trace: &Trace, run: Span) -> Vec<FaultBand> {
     let mut bands: Vec<FaultBand> = Vec::new();
-    let mut open: BTreeMap<FaultSource, Vec<usize>> = BTreeMap::new();
+    let mut open: LiteMap<FaultSource, Vec<usize>> = LiteMap::new();
     for record in &trace.records {
         match record.event.fault() {
             Some(FaultEvent::Began {

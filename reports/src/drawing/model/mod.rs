@@ -18,6 +18,7 @@ mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::NodeId;
 use redrill_sim::checkers::{self, Findings};
 use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Trace};
@@ -235,7 +236,7 @@ impl Model {
 #[derive(Clone, Debug)]
 pub(crate) struct NodeLookup<'a> {
     header: &'a Header,
-    numbers: BTreeMap<NodeId, NodeNumber>,
+    numbers: LiteMap<NodeId, NodeNumber>,
     /// For labels, by node number.
     short: Vec<String>,
 }

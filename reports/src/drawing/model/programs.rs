@@ -1,7 +1,6 @@
 //! One lane for each program of the user: when it ran, worked and failed.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::log::attempt::{Attempt, End, Purpose};
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{
@@ -64,8 +63,8 @@ pub(super) fn lanes(trace: &Trace, run: Span) -> Vec<ProgramLane> {
             client,
             nodes: header.nodes.len(),
             run,
-            spans: BTreeMap::new(),
-            cuts: BTreeMap::new(),
+            spans: LiteMap::new(),
+            cuts: LiteMap::new(),
         };
         trace.records.iter().for_each(|it| lane.observe(it));
         let has_attempts = [Doing::Succeeds, Doing::Fails]
@@ -87,9 +86,9 @@ struct Builder {
     nodes: usize,
     run: Span,
     /// One that has not ended yet lasts to the end of the run.
-    spans: BTreeMap<Doing, Vec<Span>>,
+    spans: LiteMap<Doing, Vec<Span>>,
     /// The faults that cut it off, each with the index of its span.
-    cuts: BTreeMap<FaultSource, usize>,
+    cuts: LiteMap<FaultSource, usize>,
 }
 
 impl Builder {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::log::attempt::Purpose;
 use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Outcome, ProcessChange, Record};
@@ -27,7 +28,7 @@ pub(crate) struct Hold {
 #[derive(Debug, Default)]
 pub(in crate::history) struct Troubles {
     /// Those of programs on any shard, with whether they succeeded, in the order of their ends.
-    operations: BTreeMap<ClientNumber, Vec<(Span, bool)>>,
+    operations: LiteMap<ClientNumber, Vec<(Span, bool)>>,
     /// The connects and pings that were slow or failed, with their ends and nodes, by their starts.
     attempts: BTreeMap<(ClientNumber, u64), (u64, Option<NodeNumber>)>,
     /// The first attempt of each process.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, SlotRange};
 use redrill_sim::dead_ends::{
     DeadEnd, cannot_start, dead_ends, had_peers, refused_replicas, unwritable,
@@ -63,7 +64,7 @@ pub(super) struct States<'t> {
     before_heal: Option<&'t ClusterState>,
     last: Option<&'t ClusterState>,
     /// The errors with which processes ended after all faults were undone.
-    fatal: BTreeMap<NodeNumber, &'t str>,
+    fatal: LiteMap<NodeNumber, &'t str>,
     /// When each node last started with an empty disk.
     erased_us: BTreeMap<NodeNumber, u64>,
 }

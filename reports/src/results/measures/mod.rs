@@ -32,6 +32,7 @@ mod unprotected;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
 use redrill_sim::scenario::{AnyMeasure, Measure};
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
@@ -363,7 +364,7 @@ fn steps(history: &History<'_>, failovers: &[Failover]) -> Vec<StepMeasure> {
 #[derive(Debug, Default)]
 struct OperationCounter {
     total: u64,
-    failed: BTreeMap<&'static str, u64>,
+    failed: LiteMap<&'static str, u64>,
     latencies_us: Vec<u64>,
 }
 

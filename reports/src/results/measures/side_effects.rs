@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
@@ -83,7 +84,7 @@ pub(super) struct ReplicaTroubles {
     pub(super) unreachable: BTreeSet<Pair>,
     /// Replicas that have lost contact with their master, and since when.
     detached: BTreeMap<Pair, u64>,
-    blocked: BTreeMap<NodeNumber, Blocked>,
+    blocked: LiteMap<NodeNumber, Blocked>,
     found: Vec<SideEffect>,
 }
 

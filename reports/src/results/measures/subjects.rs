@@ -3,8 +3,9 @@
 //! We measure the run again, as if it had only the operations of that [`Part`]. So a measure has one definition. The price is
 //! another pass over the log for each part.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::subject::{Clients, Subject};
 use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic};
@@ -115,7 +116,7 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
     let mut parts = Parts {
         trace,
         findings,
-        measured: BTreeMap::new(),
+        measured: LiteMap::new(),
     };
     for limit in trace.all_expectations() {
         let subject = trace.subject_of(&limit.text);
@@ -140,13 +141,13 @@ struct Parts<'t> {
     trace: &'t Trace,
     findings: &'t Findings,
     /// `None` if the run has no such client.
-    measured: BTreeMap<Subject, Option<MeasuredPart>>,
+    measured: LiteMap<Subject, Option<MeasuredPart>>,
 }
 
 struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
-    waits: BTreeMap<AnyMeasure, Length>,
+    waits: LiteMap<AnyMeasure, Length>,
 }
 
 impl Parts<'_> {
@@ -282,7 +283,7 @@ impl MeasuredPart {
             );
             measures.outages.retain(|outage| outage.shard == *shard);
         }
-        let mut waits = BTreeMap::new();
+        let mut waits = LiteMap::new();
         for (gap, is_write) in GAPS.into_iter().filter(|_| !part.is_whole()) {
             waits.extend(history.longest_wait(is_write).map(|wait| (gap, wait)));
             if history.falls_silent(is_write) {

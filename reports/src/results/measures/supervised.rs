@@ -1,7 +1,6 @@
 //! What a supervisor has done that a reader would not expect: stops by probes, kills, and pods without a host.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::log::supervised::{Happening, Supervised};
 use redrill_sim::trace::{NodeNumber, Record};
@@ -15,7 +14,7 @@ pub(super) fn find(
     model: &ClusterModel<'_>,
     times: &RunTimes,
 ) -> Vec<SideEffect> {
-    let mut by_node: BTreeMap<NodeNumber, Vec<(u64, &Supervised)>> = BTreeMap::new();
+    let mut by_node: LiteMap<NodeNumber, Vec<(u64, &Supervised)>> = LiteMap::new();
     for record in records {
         if let Some(it) = record.event.supervised() {
             by_node.entry(it.node).or_default().push((record.at_us, it));

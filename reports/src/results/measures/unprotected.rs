@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
 use redrill_sim::trace::{Evidence, NodeNumber, Phase, Record, Trace};
@@ -15,9 +16,9 @@ use crate::text::rough_time;
 #[derive(Debug, Default)]
 pub(super) struct Unprotected {
     /// The masters that have no replica in sync now, and since when.
-    open: BTreeMap<NodeNumber, u64>,
+    open: LiteMap<NodeNumber, u64>,
     /// For each master, when that first began, and for how long it was so in all, µs.
-    ended: BTreeMap<NodeNumber, (u64, u64)>,
+    ended: LiteMap<NodeNumber, (u64, u64)>,
     /// The masters that have had no replica in sync since the drill began.
     since_start: BTreeSet<NodeNumber>,
     /// The longest uninterrupted time of any other master.

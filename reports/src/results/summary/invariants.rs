@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_sim::checkers::{Invariant, RuleResult};
 
 use super::Summary;
@@ -12,7 +13,7 @@ pub const PASSED: &str = "no invariant was broken, all expectations were met";
 /// One line for each result, the most important first: `held: epoch-order, recovery`.
 #[must_use]
 pub fn by_result(results: impl IntoIterator<Item = (Invariant, RuleResult)>) -> Vec<String> {
-    let mut codes: BTreeMap<RuleResult, Vec<&str>> = BTreeMap::new();
+    let mut codes: LiteMap<RuleResult, Vec<&str>> = LiteMap::new();
     for (code, result) in results {
         codes.entry(result).or_default().push(code.label());
     }

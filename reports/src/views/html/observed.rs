@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use maud::{Markup, html};
 use redrill_node::LogLevel;
 use redrill_sim::trace::{Event, NodeNumber, Outcome};
@@ -23,7 +24,7 @@ const MOST_LINES: usize = 300;
 struct Second {
     ok: u64,
     /// By error and node.
-    failed: BTreeMap<(&'static str, Option<NodeNumber>), u64>,
+    failed: LiteMap<(&'static str, Option<NodeNumber>), u64>,
 }
 
 #[derive(Debug)]

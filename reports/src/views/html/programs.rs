@@ -1,7 +1,8 @@
 //! The commands of the user's programs around each fault, and what happened to them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use maud::{Markup, html};
 use redrill_sim::judge::programs::{Executed, Fate, fates};
 use redrill_sim::log::attempt::{End, Purpose};
@@ -86,7 +87,7 @@ fn is_trouble(fate: &Fate<'_>) -> bool {
 }
 
 fn rows<'a>(fates: &'a [Fate<'a>], model: &Model) -> Vec<Row<'a>> {
-    let mut by_program: BTreeMap<u16, Vec<&Fate<'_>>> = BTreeMap::new();
+    let mut by_program: LiteMap<u16, Vec<&Fate<'_>>> = LiteMap::new();
     for fate in fates
         .iter()
         .filter(|it| it.attempt.purpose == Purpose::Work || is_trouble(it))

@@ -1,8 +1,8 @@
 //! Reduces millions of samples to the lines that can matter for a failover.
 
-use std::collections::BTreeMap;
 use std::mem::take;
 
+use litemap::LiteMap;
 use redrill::internal::record::{Entry, Event, PROBE_EVERY_US};
 use redrill::reports::text::{grouped, time};
 
@@ -26,7 +26,7 @@ const LONG_US: u64 = 500_000;
 const RETRANSMIT_US: u64 = 200_000;
 
 pub(super) struct Digest {
-    series: BTreeMap<Probe, Series>,
+    series: LiteMap<Probe, Series>,
     lines: Vec<Entry>,
     period_began_us: u64,
     alive_us: u64,
@@ -52,7 +52,7 @@ struct Series {
 impl Digest {
     pub(super) const fn new(now_us: u64) -> Self {
         Self {
-            series: BTreeMap::new(),
+            series: LiteMap::new(),
             lines: Vec::new(),
             period_began_us: now_us,
             alive_us: now_us,

@@ -1,8 +1,8 @@
 //! Writes a drill that repeats what happened in `redrill serve`.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use litemap::LiteMap;
 use redrill::LiveDrill;
 use redrill::internal::Transcript;
 use redrill::sim::scenario::Trigger;
@@ -18,7 +18,7 @@ pub(super) struct History {
     /// The number of steps that come from the drill.
     scripted: usize,
     /// By step.
-    began: BTreeMap<usize, Began>,
+    began: LiteMap<usize, Began>,
     ended_ms: Option<u64>,
 }
 
@@ -34,7 +34,7 @@ impl History {
             transcript: drill.transcript().clone(),
             seed,
             scripted: drill.transcript().steps.len(),
-            began: BTreeMap::new(),
+            began: LiteMap::new(),
             ended_ms: None,
         }
     }

@@ -1,8 +1,8 @@
 //! What the control requests know about the running drill: its nodes, and what has happened.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 
+use litemap::LiteMap;
 use redrill::Failover;
 use redrill::internal::Session;
 use redrill::sim::live::Controls;
@@ -29,9 +29,9 @@ pub(super) struct Status {
     /// When the cluster had formed, in the time of the event log.
     began_us: Option<u64>,
     records_seen: usize,
-    names: BTreeMap<NodeId, String>,
+    names: LiteMap<NodeId, String>,
     /// The faults that have not ended.
-    faults: BTreeMap<FaultSource, FaultTargets>,
+    faults: LiteMap<FaultSource, FaultTargets>,
     failovers_seen: usize,
 }
 
@@ -104,8 +104,8 @@ impl Status {
             history,
             began_us: None,
             records_seen: 0,
-            names: BTreeMap::new(),
-            faults: BTreeMap::new(),
+            names: LiteMap::new(),
+            faults: LiteMap::new(),
             failovers_seen: 0,
         }
     }

@@ -1,8 +1,7 @@
 //! The moments of the steps about pods. The event log has a fault for each signal that such a step causes, but a person
 //! types one command, at the time of the first deletion.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::log::supervised::Happening;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, FaultKind, FaultTargets, Record};
@@ -12,7 +11,7 @@ use super::Moment;
 /// `began_us` is the start of the drill.
 pub(super) fn moments(scenario: &Scenario, records: &[Record], began_us: u64) -> Vec<Moment> {
     let is_about_pods = |step: &u16| scenario.steps[usize::from(*step)].action.is_about_pods();
-    let mut by_step: BTreeMap<u16, Vec<(u64, u16)>> = BTreeMap::new();
+    let mut by_step: LiteMap<u16, Vec<(u64, u16)>> = LiteMap::new();
     let mut without_signal = Vec::new();
     for (index, record) in records.iter().enumerate() {
         if let Some(it) = record.event.supervised()

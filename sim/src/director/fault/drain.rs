@@ -2,7 +2,9 @@
 //!
 //! Several hosts are drained in turn, as in an upgrade of Kubernetes. Nothing waits for the new pods, except a budget.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
+
+use litemap::LiteMap;
 
 use super::prelude::*;
 use crate::director::CHECK_EVERY_US;
@@ -50,7 +52,7 @@ impl Fault for Drain {
         Ending::watch(Draining {
             hosts: hosts.into_iter().collect(),
             stays_us: stage.lasts_us,
-            refused: BTreeMap::new(),
+            refused: LiteMap::new(),
             empty_since_us: None,
         })
     }
@@ -76,7 +78,7 @@ struct Draining {
     /// How long an empty host stays cordoned. `None`: until the drill ends.
     stays_us: Option<u64>,
     /// When the eviction of a pod was refused last.
-    refused: BTreeMap<NodeNumber, u64>,
+    refused: LiteMap<NodeNumber, u64>,
     empty_since_us: Option<u64>,
 }
 

@@ -16,7 +16,7 @@ mod replay;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 pub use chance::{Chosen, Source};
 pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, draw};
@@ -42,7 +42,7 @@ pub(super) struct WeatherState {
     /// The number of the next fault in the event log.
     number: u32,
     /// Recorded links that are bad now.
-    bad_links: BTreeMap<(LinkEnd, LinkEnd), FaultSource>,
+    bad_links: LiteMap<(LinkEnd, LinkEnd), FaultSource>,
 }
 
 impl Director<'_> {

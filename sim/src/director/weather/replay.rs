@@ -1,6 +1,6 @@
 //! Which parts of recorded weather a run replays, and when.
 
-use std::collections::BTreeMap;
+use litemap::LiteMap;
 
 use super::{LinkEnd, RecordedLink, Replay, Weather, WeatherAction, WeatherFault};
 use crate::machine::rng::{Purpose, Streams};
@@ -96,7 +96,7 @@ impl Weather {
 
     /// A pause of all nodes counts once.
     fn pauses_by_host(&self, of_disk: bool) -> Vec<WeatherFault> {
-        let mut last: BTreeMap<Option<u16>, usize> = BTreeMap::new();
+        let mut last: LiteMap<Option<u16>, usize> = LiteMap::new();
         let mut faults: Vec<WeatherFault> = Vec::new();
         for pause in self
             .recorded_pauses
@@ -126,7 +126,7 @@ impl Weather {
 
     /// Times between a bad measurement of a link and the next good one.
     fn bad_links(&self, until_us: u64) -> Vec<WeatherFault> {
-        let mut open: BTreeMap<(LinkEnd, LinkEnd), WeatherFault> = BTreeMap::new();
+        let mut open: LiteMap<(LinkEnd, LinkEnd), WeatherFault> = LiteMap::new();
         let mut faults = Vec::new();
         for (first, link) in (0..).zip(self.recorded_links.iter()) {
             let new = WeatherFault {

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind, Packet, Quirk};
 
 use super::duties::TURN_US;
@@ -16,7 +17,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 const ROUNDING_US: u64 = 2_000_000;
 
 #[derive(Default)]
-pub(super) struct Candidates(BTreeMap<NodeNumber, Replica>);
+pub(super) struct Candidates(LiteMap<NodeNumber, Replica>);
 
 struct Replica {
     /// To any master: data get no older because their shard has another one.

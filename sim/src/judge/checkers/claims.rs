@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind, Packet, SlotClaim, SlotMigration, SlotRange};
 
 use super::duties::{Duties, Duty};
@@ -18,7 +19,7 @@ pub(super) struct Claims {
     /// By reader and sender, the highest config epoch in a header. An UPDATE counts only if its epoch is higher.
     heard: BTreeMap<(NodeNumber, NodeNumber), u64>,
     /// The current epoch with which each node started. It may have heard of all config epochs up to that one.
-    started_with: BTreeMap<NodeNumber, u64>,
+    started_with: LiteMap<NodeNumber, u64>,
     /// Up to Redis 7.2, a node ignores claims for a slot that it imports.
     imported: BTreeSet<u16>,
 }

@@ -3,8 +3,7 @@
 //! Sessions and the world of real servers inspect them, and record what they find. Keys in a foreign slot can be legal: an
 //! operator can give a slot away without its keys, and a reshard leaves some behind if a node fails meanwhile.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Fact, SLOT_COUNT, SlotChange, SlotSet};
 
 use super::operator_commands::Place;
@@ -18,7 +17,7 @@ pub(super) struct Defects {
     /// Whether a node has started or changed its role since the cluster formed.
     has_other_masters: bool,
     /// When roles or slots in each node's table last changed.
-    changed_us: BTreeMap<NodeNumber, u64>,
+    changed_us: LiteMap<NodeNumber, u64>,
 }
 
 impl Checker for Defects {

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, FailoverKind};
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -19,7 +20,7 @@ pub(super) struct Elections {
     granted: BTreeMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
     /// The voters whose vote the candidate counted, by candidate and epoch.
     counted: BTreeMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
-    won: BTreeMap<u64, (NodeNumber, usize)>,
+    won: LiteMap<u64, (NodeNumber, usize)>,
 }
 
 impl Checker for Elections {

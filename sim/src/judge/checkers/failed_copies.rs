@@ -4,8 +4,7 @@
 //! Without one, the server may have a bug, so the run does not show that the cluster recovers. If a real server fails
 //! again and again although nothing happens to it or its master any more, it has one.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::Fact;
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -32,11 +31,11 @@ const TIMEOUTS: [&str; 3] = [
 #[derive(Default)]
 pub(super) struct FailedCopies {
     /// Since each replica was last in sync.
-    attempts: BTreeMap<NodeNumber, Vec<Attempt>>,
+    attempts: LiteMap<NodeNumber, Vec<Attempt>>,
     /// When each node last had a cause, as a master or as a replica.
-    causes_us: BTreeMap<NodeNumber, u64>,
+    causes_us: LiteMap<NodeNumber, u64>,
     /// When each node last started, ended, was paused, changed its role or logged a timeout.
-    disturbed_us: BTreeMap<NodeNumber, u64>,
+    disturbed_us: LiteMap<NodeNumber, u64>,
     healed_us: Option<u64>,
     /// What real servers have logged at the level `warning` since the faults ended.
     warnings: Vec<Warning>,

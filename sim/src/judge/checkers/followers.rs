@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::Fact;
 
 use super::ClusterModel;
@@ -14,9 +15,9 @@ pub(super) struct Followers {
     /// By master and replica: when the replica began to copy from another node or became a master, if it did.
     left_us: BTreeMap<Pair, Option<u64>>,
     /// The masters that each replica may be connected to. It stays with the old one until it reaches the new one.
-    masters: BTreeMap<NodeNumber, Vec<NodeNumber>>,
+    masters: LiteMap<NodeNumber, Vec<NodeNumber>>,
     /// Since when a process has not run.
-    stopped_us: BTreeMap<NodeNumber, u64>,
+    stopped_us: LiteMap<NodeNumber, u64>,
     /// Since when a host has not reached the client port of a node.
     cut_us: BTreeMap<Pair, u64>,
 }

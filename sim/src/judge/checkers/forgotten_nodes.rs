@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind};
 
 use super::membership::BLACKLIST_US;
@@ -19,7 +20,7 @@ pub(super) struct ForgottenNodes {
     /// By node and peer: when it removed the peer.
     removed_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
     /// When each node last read a MEET.
-    met_us: BTreeMap<NodeNumber, u64>,
+    met_us: LiteMap<NodeNumber, u64>,
 }
 
 impl Checker for ForgottenNodes {

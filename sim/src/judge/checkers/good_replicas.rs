@@ -2,8 +2,7 @@
 //!
 //! A replica counts until its last acknowledgement is older than `min-replicas-max-lag` (`refreshGoodSlavesCount`).
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Config, Fact};
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -16,7 +15,7 @@ const SLACK_US: u64 = 3_500_000;
 /// We look at one write of a master in this time, µs.
 const EVERY_US: u64 = 100_000;
 
-pub(super) struct GoodReplicas(BTreeMap<NodeNumber, Limit>);
+pub(super) struct GoodReplicas(LiteMap<NodeNumber, Limit>);
 
 struct Limit {
     wanted: usize,

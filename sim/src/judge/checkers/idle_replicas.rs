@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::{Fact, NodeId};
 
 use super::election_delays::longest_delay_us;
@@ -20,7 +21,7 @@ const SLACK_US: u64 = 1_000_000;
 pub(super) struct IdleReplicas {
     waiting: BTreeMap<NodeNumber, Waiting>,
     /// The id that each replica follows. A master that has lost its files runs with another one.
-    masters: BTreeMap<NodeNumber, NodeId>,
+    masters: LiteMap<NodeNumber, NodeId>,
     /// A node that loads data reads packets, but does not run its cron.
     loading: BTreeSet<NodeNumber>,
     /// Until the first fault or command, all replicas have fresh data.

@@ -4,8 +4,7 @@
 //! which operators repair a cluster, the node's own table says whether it may refuse. We judge only if that table has not
 //! changed while the command was on its way.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::Fact;
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -17,9 +16,9 @@ const BY_SETTINGS: [&str; 2] = ["ERR unknown command", "ERR max number of client
 #[derive(Default)]
 pub(super) struct LegalCommands {
     /// When each step began that still waits for a reply.
-    sent_us: BTreeMap<u16, u64>,
+    sent_us: LiteMap<u16, u64>,
     /// When the members or roles in each node's table last changed.
-    changed_us: BTreeMap<NodeNumber, u64>,
+    changed_us: LiteMap<NodeNumber, u64>,
 }
 
 impl Checker for LegalCommands {

@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::{Fact, Quirk, SlotChange, SlotRange, VoteRefusal};
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -28,7 +29,7 @@ pub(super) struct LostElections {
     /// Whether all voters explain a refusal.
     explains: bool,
     /// By candidate, those that wait for votes.
-    running: BTreeMap<NodeNumber, Election>,
+    running: LiteMap<NodeNumber, Election>,
     /// By voter and candidate, the last refusal because of an old config epoch: the slot, that epoch, and when, µs.
     refusals: BTreeMap<(NodeNumber, NodeNumber), (u16, u64, u64)>,
     /// Slots that `CLUSTER SETSLOT` gave to another master. A voter may know this owner only by its old config epoch, and a
@@ -54,7 +55,7 @@ impl LostElections {
         Self {
             restarts: all_have(Quirk::ClaimResetsElection),
             explains: all_have(Quirk::RefusalSendsUpdate),
-            running: BTreeMap::new(),
+            running: LiteMap::new(),
             refusals: BTreeMap::new(),
             assigned: BTreeSet::new(),
         }

@@ -4,7 +4,9 @@
 //! break an invariant. Checkers ask here before they report one. Each question names its nodes or
 //! slots, so that a command excuses nothing in the rest of the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
 
 use crate::log::trace::NodeNumber;
 use crate::scenario::effects::{Effect, Slots};
@@ -21,10 +23,10 @@ pub struct OperatorCommands {
     assignments: Vec<Change>,
     writes: Vec<Change>,
     /// The names of the changed settings of each node.
-    settings: BTreeMap<NodeNumber, BTreeSet<String>>,
+    settings: LiteMap<NodeNumber, BTreeSet<String>>,
     /// The nodes that were given another master, or had to forget a node.
     redirected: BTreeSet<NodeNumber>,
-    paused_until_us: BTreeMap<NodeNumber, u64>,
+    paused_until_us: LiteMap<NodeNumber, u64>,
     /// An atomic slot migration pauses a node that its command need not name.
     has_migration: bool,
 }

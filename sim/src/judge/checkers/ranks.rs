@@ -4,8 +4,7 @@
 //! if the candidate has read its offset (`clusterGetSlaveRank`). We judge the first election after a FAIL mark, because
 //! its delay cannot begin before the mark.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind, Packet, Quirk};
 
 use super::election_delays::{least_delay_us, longest_delay_us};
@@ -16,7 +15,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 const SLACK_US: u64 = 20_000;
 
 #[derive(Default)]
-pub(super) struct Ranks(BTreeMap<NodeNumber, Replica>);
+pub(super) struct Ranks(LiteMap<NodeNumber, Replica>);
 
 #[derive(Default)]
 struct Replica {
@@ -25,7 +24,7 @@ struct Replica {
     /// The last time at which it may have planned an election.
     active_us: Option<u64>,
     /// The last packet of each sibling, and when it was read.
-    heard: BTreeMap<NodeNumber, (u64, Box<Packet>)>,
+    heard: LiteMap<NodeNumber, (u64, Box<Packet>)>,
 }
 
 impl Checker for Ranks {

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, RoleChange};
 
 use super::cluster_model::ClusterView;
@@ -16,7 +17,7 @@ const MOVES_WITHIN_US: u64 = 6_000_000;
 
 /// By node: the index and time of the last change of its table.
 #[derive(Default)]
-pub(super) struct ReplicaMigrations(BTreeMap<NodeNumber, (usize, u64)>);
+pub(super) struct ReplicaMigrations(LiteMap<NodeNumber, (usize, u64)>);
 
 impl Checker for ReplicaMigrations {
     fn observe(

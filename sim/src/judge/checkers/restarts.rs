@@ -3,8 +3,7 @@
 //! Otherwise a promoted replica comes back as a replica, and its slots have no master. A power loss can undo unsynced
 //! changes, so after one we check only a config epoch that the node has raised itself.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{EpochChange, Fact, SlotClaim, SlotRange};
 
 use super::duties::{Duties, Duty, TURN_US};
@@ -15,10 +14,10 @@ use crate::scenario::CrashKind;
 #[derive(Default)]
 pub(super) struct Restarts {
     /// When each node last changed its role, its slots or its config epoch.
-    changed_us: BTreeMap<NodeNumber, u64>,
+    changed_us: LiteMap<NodeNumber, u64>,
     /// The config epoch that each process has synced.
-    synced: BTreeMap<NodeNumber, u64>,
-    ended: BTreeMap<NodeNumber, Saved>,
+    synced: LiteMap<NodeNumber, u64>,
+    ended: LiteMap<NodeNumber, Saved>,
     duties: Duties<Saved>,
 }
 

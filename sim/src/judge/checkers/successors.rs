@@ -3,8 +3,7 @@
 //! Otherwise the shard has fewer replicas after each failover, and looks healthy. With `cluster-allow-replica-migration no`
 //! this holds only for a failover.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Fact, RoleChange, SlotChange};
 
 use super::duties::{Duties, Duty};
@@ -18,9 +17,9 @@ pub(super) struct Successors {
     /// The old and the new master.
     duties: Duties<[NodeNumber; 2]>,
     /// The last duty of each node.
-    latest: BTreeMap<NodeNumber, [NodeNumber; 2]>,
+    latest: LiteMap<NodeNumber, [NodeNumber; 2]>,
     /// The master that each node has last replaced, and the config epoch that it got.
-    promotions: BTreeMap<NodeNumber, (Option<NodeNumber>, u64)>,
+    promotions: LiteMap<NodeNumber, (Option<NodeNumber>, u64)>,
     /// After a reshard, a node cannot tell a failover from the move of a last slot.
     has_moved_slots: bool,
 }

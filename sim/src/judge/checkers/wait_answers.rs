@@ -3,8 +3,7 @@
 //! A replica cannot have a write if it has been stopped or cut off from its master since before the write. A count that
 //! is too high in other cases shows when the write is lost (`loss_ledger/promotions.rs`).
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::Fact;
 
 use super::duties::TURN_US;
@@ -14,7 +13,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 #[derive(Default)]
 pub(super) struct WaitAnswers {
     /// For the masters that have answered a `WAIT`: the offset and time of each write since then, ascending.
-    writes: BTreeMap<NodeNumber, Vec<(u64, u64)>>,
+    writes: LiteMap<NodeNumber, Vec<(u64, u64)>>,
     reported: Vec<NodeNumber>,
 }
 

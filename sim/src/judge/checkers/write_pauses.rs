@@ -1,7 +1,8 @@
 //! L: a master that has paused writes for a manual failover resumes them when that has ended or timed out.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, Quirk};
 
 use super::{Check, Checker, ClusterModel, Findings};
@@ -14,7 +15,7 @@ const SLACK_US: u64 = 1_500_000;
 #[derive(Default)]
 pub(super) struct WritePauses {
     /// By master: the index and time of the request, and when the pause must be over.
-    requests: BTreeMap<NodeNumber, (usize, u64, u64)>,
+    requests: LiteMap<NodeNumber, (usize, u64, u64)>,
     /// The nodes that were told to shut down, and have not started since. They pause writes while they wait for their replicas.
     stopping: BTreeSet<NodeNumber>,
 }

@@ -3,8 +3,9 @@
 //! Where a client has a [`NodeNumber`], it is such a number. The first ones are those that the nodes announce at the
 //! start, so they equal the numbers of these nodes.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
+
+use litemap::LiteMap;
 
 use super::Addresses;
 use crate::log::trace::NodeNumber;
@@ -27,7 +28,7 @@ pub(super) enum Endpoint {
 pub(super) struct Known {
     /// Each with the node that has it, or had it last, and whether another node had it before.
     all: Vec<(Endpoint, NodeNumber, bool)>,
-    numbers: BTreeMap<Endpoint, NodeNumber>,
+    numbers: LiteMap<Endpoint, NodeNumber>,
 }
 
 impl Known {

@@ -14,6 +14,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
 use known::{Endpoint, Known};
+use litemap::LiteMap;
 
 use crate::log::trace::NodeNumber;
 use crate::machine::network::{HostNumber, Port, Route};
@@ -29,8 +30,8 @@ struct Book {
     nodes: Vec<Entry>,
     /// The host that never answers. Connections to unused addresses go there.
     nowhere: HostNumber,
-    own: BTreeMap<SocketAddr, (NodeNumber, Port)>,
-    forwarded: BTreeMap<SocketAddr, (NodeNumber, Port)>,
+    own: LiteMap<SocketAddr, (NodeNumber, Port)>,
+    forwarded: LiteMap<SocketAddr, (NodeNumber, Port)>,
     /// The client addresses that nodes have given up and that are still free, oldest first.
     free: Vec<SocketAddr>,
     known: Known,
@@ -79,8 +80,8 @@ impl Addresses {
             rules: scenario.addressing.clone(),
             nodes: nodes.collect(),
             nowhere: (first.len() + scenario.workload.clients.len() + 1) as HostNumber,
-            own: BTreeMap::new(),
-            forwarded: BTreeMap::new(),
+            own: LiteMap::new(),
+            forwarded: LiteMap::new(),
             free: Vec::new(),
             known: Known::default(),
             published: Vec::new(),

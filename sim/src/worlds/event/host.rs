@@ -1,8 +1,9 @@
 //! A node's host and the process on it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 
+use litemap::LiteMap;
 use redrill_node::memory::IdMap;
 use redrill_node::{Action, ClientId, FromDisk, Mono, Node, Save, TargetId};
 
@@ -50,15 +51,15 @@ pub(super) struct Host {
     pub(super) links: IdMap<(ConnectionHandle, Side)>,
     pub(super) clients: IdMap<(ConnectionHandle, Side)>,
     /// Since when the output buffers of clients have exceeded the soft limit.
-    pub(super) over_soft_limit: BTreeMap<ClientId, Mono>,
+    pub(super) over_soft_limit: LiteMap<ClientId, Mono>,
     /// A replica's connection to its master.
     pub(super) master: Option<(ConnectionHandle, Side)>,
     /// A master's connections to those that it moves slots to.
-    pub(super) targets: BTreeMap<TargetId, (ConnectionHandle, Side)>,
+    pub(super) targets: LiteMap<TargetId, (ConnectionHandle, Side)>,
     /// The `MIGRATE` that blocks the process.
     pub(super) exchange: Option<Box<PendingExchange>>,
     /// Connections that the next `MIGRATE` to the same address uses again.
-    pub(super) cached_connections: BTreeMap<SocketAddr, CachedConnection>,
+    pub(super) cached_connections: LiteMap<SocketAddr, CachedConnection>,
     pub(super) next_link: u64,
     pub(super) next_client: u64,
     /// How often a process was started here.
@@ -127,11 +128,11 @@ impl Host {
             poll_until_us: u64::MAX,
             links: IdMap::default(),
             clients: IdMap::default(),
-            over_soft_limit: BTreeMap::new(),
+            over_soft_limit: LiteMap::new(),
             master: None,
-            targets: BTreeMap::new(),
+            targets: LiteMap::new(),
             exchange: None,
-            cached_connections: BTreeMap::new(),
+            cached_connections: LiteMap::new(),
             next_link: 1,
             next_client: 1,
             starts: 0,

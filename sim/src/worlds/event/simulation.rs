@@ -6,10 +6,10 @@
 //! files of this folder, each in an `impl Simulation` of its own.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use litemap::LiteMap;
 use redrill_node::{
     Action, Bug, Config, ConfigError, Directory, Mono, Node, Now, Seed, WallMillis,
 };
@@ -63,7 +63,7 @@ pub(super) struct Simulation {
     directory: Arc<Directory>,
     pub(super) recorder: Rc<RefCell<Recorder>>,
     /// The `redis.conf` of the nodes in which it differs from the plan by now.
-    pub(super) configs: BTreeMap<NodeNumber, Config>,
+    pub(super) configs: LiteMap<NodeNumber, Config>,
     // The buffers below are empty between events. We keep them to save allocations.
     pub(super) actions: Vec<Action>,
     /// Connections on which the node that runs now has written.
@@ -94,7 +94,7 @@ impl Simulation {
             epoch_ms,
             directory: Arc::default(),
             recorder,
-            configs: BTreeMap::new(),
+            configs: LiteMap::new(),
             actions: Vec::new(),
             written: Vec::new(),
         }

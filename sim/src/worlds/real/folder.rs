@@ -4,11 +4,11 @@
 //! not truncate the file first, so we assume that a loss of power leaves the last synced content. All other files only
 //! grow, so their length at the last sync is enough.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use litemap::LiteMap;
 use redrill_node::SavedState;
 
 use crate::machine::disk::HostDisk;
@@ -22,7 +22,7 @@ pub(super) struct Folder {
     /// The content of a temporary state file that was synced, and will be renamed.
     synced_draft: Option<Vec<u8>>,
     /// By inode. We keep each file open, so that no other one gets its number.
-    synced_lengths: BTreeMap<u64, (File, u64)>,
+    synced_lengths: LiteMap<u64, (File, u64)>,
     /// The saves of the state file that are not recorded yet, and whether each was synced.
     pub(super) saves: Vec<(SavedState, bool)>,
 }
@@ -38,7 +38,7 @@ impl Folder {
             path,
             disk,
             synced_draft: None,
-            synced_lengths: BTreeMap::new(),
+            synced_lengths: LiteMap::new(),
             saves: Vec::new(),
         })
     }

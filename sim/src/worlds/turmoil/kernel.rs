@@ -4,8 +4,10 @@
 //! which decide how a cluster fails. Segments, our clients and traced programs keep their exact times, and a task sees what has arrived in
 //! the next tick.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::task::Waker;
+
+use litemap::LiteMap;
 
 use crate::machine::sockets::{News, SocketId};
 use crate::worlds::clients::{Caller, Clients};
@@ -25,7 +27,7 @@ pub(super) type Descriptor = u64;
 
 pub(super) struct Kernel {
     pub(super) net: Net<Owner>,
-    waiting: BTreeMap<Descriptor, Waiting>,
+    waiting: LiteMap<Descriptor, Waiting>,
     last_descriptor: Descriptor,
 }
 
@@ -54,7 +56,7 @@ impl Kernel {
     pub(super) const fn new(net: Net<Owner>) -> Self {
         Self {
             net,
-            waiting: BTreeMap::new(),
+            waiting: LiteMap::new(),
             last_descriptor: 0,
         }
     }

@@ -13,6 +13,8 @@ use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::{fs, io};
 
+use litemap::LiteMap;
+
 use super::call::{Answer, Call, Outcome, returns};
 use super::calls::epoll::{Epoll, WatchKey};
 use super::loader::SCRATCH;
@@ -43,7 +45,7 @@ pub(super) struct Objects {
     pub(super) name: String,
     listener: UnixListener,
     hangups: Hangups,
-    placeholders: BTreeMap<ObjectId, Placeholder>,
+    placeholders: LiteMap<ObjectId, Placeholder>,
     by_inode: BTreeMap<u64, ObjectId>,
     last: ObjectId,
     pub(super) changes: u64,
@@ -71,7 +73,7 @@ impl Objects {
             name,
             listener,
             hangups: Hangups::new()?,
-            placeholders: BTreeMap::new(),
+            placeholders: LiteMap::new(),
             by_inode: BTreeMap::new(),
             last: 0,
             changes: 0,

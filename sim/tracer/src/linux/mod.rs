@@ -17,6 +17,7 @@ use std::os::unix::fs::MetadataExt;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
+use litemap::LiteMap;
 use redrill_process::{Ended, Launch};
 
 use crate::{Host, Network, ProgramId, SocketId};
@@ -41,8 +42,8 @@ const FIRST_PID: Pid = 5_000_000;
 pub struct Tracer {
     host: Host,
     clock: Clock,
-    programs: BTreeMap<ProgramId, Program>,
-    processes: BTreeMap<Pid, Process>,
+    programs: LiteMap<ProgramId, Program>,
+    processes: LiteMap<Pid, Process>,
     tasks: BTreeMap<Pid, Task>,
     ids: Ids,
     objects: Objects,
@@ -77,7 +78,7 @@ struct Process {
     /// By `SIGSTOP`, which we never really send.
     is_stopped: bool,
     /// For each signal, who has sent it last. Really, we have.
-    senders: BTreeMap<i32, Pid>,
+    senders: LiteMap<i32, Pid>,
     busy_ns: i64,
     layout: Layout,
 }
@@ -99,8 +100,8 @@ struct Task {
 
 struct Ids {
     last: Pid,
-    real: BTreeMap<Pid, Thread>,
-    seen: BTreeMap<Thread, Pid>,
+    real: LiteMap<Pid, Thread>,
+    seen: LiteMap<Thread, Pid>,
 }
 
 impl Ids {
@@ -133,7 +134,7 @@ impl Process {
             parent,
             descriptors: BTreeMap::new(),
             is_stopped: false,
-            senders: BTreeMap::new(),
+            senders: LiteMap::new(),
             busy_ns: 0,
             layout: Layout::default(),
         }
@@ -163,13 +164,13 @@ impl Tracer {
         fs::create_dir(host.folder.join("tmp"))?;
         Ok(Self {
             clock: Clock::new(&host.folder.join(loader::CLOCK_FILE), host.epoch_ms)?,
-            programs: BTreeMap::new(),
-            processes: BTreeMap::new(),
+            programs: LiteMap::new(),
+            processes: LiteMap::new(),
             tasks: BTreeMap::new(),
             ids: Ids {
                 last: FIRST_PID + (host.seed % 4_000) as Pid * 1_000,
-                real: BTreeMap::new(),
-                seen: BTreeMap::new(),
+                real: LiteMap::new(),
+                seen: LiteMap::new(),
             },
             objects: Objects::new(&host.folder)?,
             sockets: net::Sockets::default(),

@@ -8,8 +8,7 @@ mod tests;
 mod title;
 mod year;
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::checkers::{LossCause, Verdict};
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
 
@@ -681,7 +680,7 @@ impl<'a> Page<'a> {
 
     /// The most frequent reasons, each with the first run in which it occurred.
     fn reasons(&self, of: impl Fn(&RunSummary) -> Vec<String>) -> String {
-        let mut reasons: BTreeMap<String, (usize, String)> = BTreeMap::new();
+        let mut reasons: LiteMap<String, (usize, String)> = LiteMap::new();
         for (index, configuration) in self.sweep.data.configurations.iter().enumerate() {
             for run in &configuration.runs {
                 for words in of(run) {

@@ -1,7 +1,6 @@
 //! The section "Advice": what each configuration costs, and what is still open.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::scenario::{AnyMeasure, Per};
 
 use super::{Page, Role, in_unit_of};
@@ -173,7 +172,7 @@ impl Page<'_> {
         if !self.sweep.advice.not_tested.is_empty() || self.sweep.advice.chosen.is_some() {
             return;
         }
-        let mut undecided: BTreeMap<Lack, Vec<usize>> = BTreeMap::new();
+        let mut undecided: LiteMap<Lack, Vec<usize>> = LiteMap::new();
         for index in self.sweep.judged(Judgement::Inconclusive) {
             undecided.entry(self.lack(index)).or_default().push(index);
         }

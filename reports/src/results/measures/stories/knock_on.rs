@@ -1,7 +1,6 @@
 //! Tells what healthy shards suffered because of an outage.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::trace::NodeNumber;
 
 use super::{Group, up_to};
@@ -23,7 +22,7 @@ pub(super) struct KnockOn {
 
 /// The longest time of each shard.
 #[derive(Default)]
-struct Refusals(BTreeMap<NodeNumber, Length>);
+struct Refusals(LiteMap<NodeNumber, Length>);
 
 impl Refusals {
     fn add(&mut self, shard: NodeNumber, length: Length) {

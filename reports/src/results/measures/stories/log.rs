@@ -1,7 +1,8 @@
 //! Finds the record behind a moment of the history, and makes an event of it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_node::Fact;
 use redrill_sim::log::supervised::Happening;
 use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, Phase, Record, Trace};
@@ -14,7 +15,7 @@ pub(super) struct Log<'t> {
     pub(super) trace: &'t Trace,
     formed_us: u64,
     /// For each node, the indexes of the records about its process, its role and its replication link.
-    landmarks: BTreeMap<NodeNumber, Vec<usize>>,
+    landmarks: LiteMap<NodeNumber, Vec<usize>>,
     /// The indexes of the records among which [`Self::twist`] looks.
     twists: Vec<usize>,
 }
@@ -24,7 +25,7 @@ impl<'t> Log<'t> {
         let mut log = Self {
             trace,
             formed_us: 0,
-            landmarks: BTreeMap::new(),
+            landmarks: LiteMap::new(),
             twists: Vec::new(),
         };
         for (index, record) in trace.records.iter().enumerate() {

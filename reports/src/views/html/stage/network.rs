@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::trace::{Evidence, Header, NodeNumber, Record};
@@ -162,7 +163,7 @@ impl Network {
         for host in lost.iter().flat_map(|(from, to)| [*from, *to]) {
             *degrees.entry(host).or_default() += 1;
         }
-        let mut marks: BTreeMap<NodeNumber, BTreeMap<&str, Vec<String>>> = BTreeMap::new();
+        let mut marks: LiteMap<NodeNumber, BTreeMap<&str, Vec<String>>> = LiteMap::new();
         for &(from, to) in lost {
             let is_of_sender = from < first_client && degrees[&from] >= degrees[&to];
             let words = match (

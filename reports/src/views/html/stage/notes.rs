@@ -1,7 +1,6 @@
 //! The short lines on the cards, over time.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_sim::trace::NodeNumber;
 use serde::Serialize;
 
@@ -35,7 +34,7 @@ pub(super) struct Notes {
     /// Counts change at most once in this time.
     resolution_us: u64,
     changes: Vec<Change>,
-    last: BTreeMap<(NodeNumber, Topic), usize>,
+    last: LiteMap<(NodeNumber, Topic), usize>,
 }
 
 impl Note {
@@ -58,7 +57,7 @@ impl Notes {
             now_us: 0,
             resolution_us,
             changes: Vec::new(),
-            last: BTreeMap::new(),
+            last: LiteMap::new(),
         }
     }
 

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::checkers::{ClusterModel, LossCause, StepWrites};
 use redrill_sim::trace::{Event, Evidence, NodeNumber, Outcome};
 
@@ -34,10 +35,10 @@ pub(super) struct Piles {
     lost: BTreeMap<usize, LossCause>,
     of_steps: BTreeSet<usize>,
     /// The node that had acknowledged them, and their number.
-    losses: BTreeMap<usize, Vec<(NodeNumber, u64)>>,
+    losses: LiteMap<usize, Vec<(NodeNumber, u64)>>,
     /// The master of each replica that receives writes.
     replicated: Vec<NodeNumber>,
-    piles: BTreeMap<NodeNumber, Pile>,
+    piles: LiteMap<NodeNumber, Pile>,
 }
 
 impl Piles {
@@ -55,9 +56,9 @@ impl Piles {
                 .iter()
                 .map(|(index, _)| *index)
                 .collect(),
-            losses: BTreeMap::new(),
+            losses: LiteMap::new(),
             replicated: Vec::new(),
-            piles: BTreeMap::new(),
+            piles: LiteMap::new(),
         };
         for loss in losses(run.trace, run.measures) {
             piles

@@ -1,7 +1,6 @@
 //! What takes several steps: a suspicion until FAIL, a sync, and the move of slots.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{Fact, SlotMigration};
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::succession::quorum;
@@ -17,9 +16,9 @@ const SYNC_STAGES: usize = 3;
 
 pub(super) struct Progress<'a> {
     history: &'a History<'a>,
-    syncs: BTreeMap<NodeNumber, Note>,
+    syncs: LiteMap<NodeNumber, Note>,
     /// By source.
-    moves: BTreeMap<NodeNumber, Move>,
+    moves: LiteMap<NodeNumber, Move>,
 }
 
 #[derive(Default)]
@@ -34,8 +33,8 @@ impl<'a> Progress<'a> {
     pub(super) const fn new(history: &'a History<'a>) -> Self {
         Self {
             history,
-            syncs: BTreeMap::new(),
-            moves: BTreeMap::new(),
+            syncs: LiteMap::new(),
+            moves: LiteMap::new(),
         }
     }
 

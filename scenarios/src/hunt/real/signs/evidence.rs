@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::{Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotSet};
 use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
@@ -410,8 +411,8 @@ struct Received {
 /// Whether nodes disagree in the end only about slots that a master got from an operator, and did not have any more when
 /// it started after a power loss.
 pub(super) fn disputes_forgotten_slots(scene: &Scene<'_>) -> bool {
-    let mut received: BTreeMap<NodeNumber, Received> = BTreeMap::new();
-    let mut forgotten: BTreeMap<NodeNumber, SlotSet> = BTreeMap::new();
+    let mut received: LiteMap<NodeNumber, Received> = LiteMap::new();
+    let mut forgotten: LiteMap<NodeNumber, SlotSet> = LiteMap::new();
     let mut disputed = SlotSet::new();
     for Record { event, .. } in scene.before {
         if let Event::Node {

@@ -1,7 +1,6 @@
 //! The lanes and bars of the timeline on the page of an incident.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_reports::html::{Bar, BarKind, Lane, Timeline};
 
 use crate::incident::read::processes::is_of_start;
@@ -26,7 +25,7 @@ impl Analysis {
         let (from_ms, to_ms) = (episode.from_ms - margin_ms, end_ms + margin_ms);
         let share =
             |at_ms: i64| ((at_ms - from_ms) as f64 / (to_ms - from_ms) as f64).clamp(0.0, 1.0);
-        let mut lanes: BTreeMap<Who, Vec<Bar>> = BTreeMap::new();
+        let mut lanes: LiteMap<Who, Vec<Bar>> = LiteMap::new();
         let mut add = |who, kind, from: i64, to: i64, text: String| {
             if from <= to_ms && to >= from_ms {
                 lanes.entry(who).or_default().push(Bar {

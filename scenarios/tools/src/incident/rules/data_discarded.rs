@@ -10,8 +10,7 @@
 
 // `timeline/saves_and_syncs.rs` finds the first two cases, which need several lines.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::Said;
@@ -37,7 +36,7 @@ impl Analysis {
         &self,
         statements: impl Iterator<Item = &'a Statement>,
     ) -> Vec<Diagnostic> {
-        let mut kinds: BTreeMap<&str, Vec<&Statement>> = BTreeMap::new();
+        let mut kinds: LiteMap<&str, Vec<&Statement>> = LiteMap::new();
         for statement in statements.filter(|statement| statement.discards_data()) {
             kinds
                 .entry(&statement.deed.gist)

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::SavedNode;
 use redrill_sim::server_lines::words::{Id, Said};
 
@@ -103,7 +104,7 @@ pub(super) fn by_names(nodes: &mut Nodes, input: &Input, listed: &[SavedNode]) {
 
 /// Uses the pairs whose log and id occur in no other pair.
 pub(super) fn identify_if_unambiguous(nodes: &mut Nodes, pairs: &BTreeSet<(Who, Id)>) {
-    let mut logs: BTreeMap<Who, usize> = BTreeMap::new();
+    let mut logs: LiteMap<Who, usize> = LiteMap::new();
     let mut ids: BTreeMap<Id, usize> = BTreeMap::new();
     for (who, id) in pairs {
         *logs.entry(*who).or_default() += 1;

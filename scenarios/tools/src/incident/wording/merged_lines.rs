@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_sim::server_lines::words::Said;
 
 use super::single_lines::{Deed, Weight};
@@ -125,7 +126,7 @@ impl Analysis {
     ) -> Vec<Statement> {
         let mut all: Vec<Statement> = Vec::new();
         let mut latest: BTreeMap<(String, Option<Who>), usize> = BTreeMap::new();
-        let mut last_state: BTreeMap<Who, usize> = BTreeMap::new();
+        let mut last_state: LiteMap<Who, usize> = LiteMap::new();
         let is_wanted =
             |sign: Sign, deed: &Deed| least(sign.at_ms()).is_some_and(|least| deed.weight >= least);
         for sign in self.nodes.within(from_ms, to_ms, |line| {

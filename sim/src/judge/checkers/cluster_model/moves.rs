@@ -1,7 +1,9 @@
 //! Which nodes had an address that another node has got since.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
+
+use litemap::LiteMap;
 
 use super::{ClusterModel, Process};
 use crate::log::trace::NodeNumber;
@@ -9,7 +11,7 @@ use crate::log::trace::NodeNumber;
 #[derive(Debug, Default)]
 pub(in crate::judge::checkers) struct Moves {
     /// The node that got each address last.
-    holders: BTreeMap<String, NodeNumber>,
+    holders: LiteMap<String, NodeNumber>,
     /// Peers may find another node at an address of these.
     pub(in crate::judge::checkers) displaced: BTreeSet<NodeNumber>,
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
+use litemap::LiteMap;
 use redrill_tracer::{Broken, Network, ProgramId, SocketId, Status, TcpOptions};
 
 use crate::client::observed::{ClosedBy, Log, ObservedClient, ObservedConnection, what_waits};
@@ -28,8 +29,8 @@ pub(in crate::worlds) struct Traced(pub(super) SocketId);
 pub(super) struct Connections {
     hosts: Hosts,
     pub(super) recorder: Rc<RefCell<Recorder>>,
-    clients: BTreeMap<ClientNumber, ObservedClient>,
-    to_nodes: BTreeMap<SocketId, ToNode>,
+    clients: LiteMap<ClientNumber, ObservedClient>,
+    to_nodes: LiteMap<SocketId, ToNode>,
     /// `None` if the run takes no control requests.
     requests: Option<BTreeMap<SocketId, Exchange>>,
 }
@@ -57,8 +58,8 @@ impl Connections {
         Self {
             hosts,
             recorder,
-            clients: BTreeMap::new(),
-            to_nodes: BTreeMap::new(),
+            clients: LiteMap::new(),
+            to_nodes: LiteMap::new(),
             requests: takes_requests.then(BTreeMap::new),
         }
     }

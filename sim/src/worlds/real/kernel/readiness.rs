@@ -6,9 +6,10 @@
 //! - Calls take time. While a server works through what has piled up, its peers' answers arrive and get in between.
 //!   What it sends meanwhile must not leave early: see [`super::outbox`].
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
 
+use litemap::LiteMap;
 use redrill_process::shim::NO_DEADLINE;
 
 use super::errno::{EAGAIN, EBADF, EINTR};
@@ -32,7 +33,7 @@ const LATE_NS: i64 = ns(CRON_TAKES_US as u64);
 #[derive(Default)]
 pub(super) struct Epoll {
     /// The events that are asked for, and the user data.
-    watches: BTreeMap<ObjectId, (u32, i64)>,
+    watches: LiteMap<ObjectId, (u32, i64)>,
     /// Those that may be ready.
     ready: VecDeque<ObjectId>,
 }

@@ -1,7 +1,6 @@
 //! Elections, from the packets of candidates and voters.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{
     Body, CommandLine, Fact, FailoverKind, Header, Message, MessageFlags, NodeFlags, NodeId, Packet,
 };
@@ -18,7 +17,7 @@ pub(super) struct Elections {
     /// Whether it has said since then that it has all writes of its master.
     pub(super) has_caught_up: bool,
     /// The masters that candidates want to replace.
-    candidates: BTreeMap<NodeId, NodeId>,
+    candidates: LiteMap<NodeId, NodeId>,
 }
 
 struct Election {

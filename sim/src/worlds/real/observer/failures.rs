@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use litemap::LiteMap;
 use redrill_node::{
     Body, Engine, Fact, FailCleared, FailureReport, Message, NodeFlags, NodeId, Quirk, SavedNode,
 };
@@ -14,15 +15,15 @@ pub(super) struct Failures {
     /// Whether a master that has become a replica can still withdraw its reports.
     replicas_withdraw: bool,
     /// PFAIL or FAIL, as we have recorded it.
-    marks: BTreeMap<NodeId, NodeFlags>,
+    marks: LiteMap<NodeId, NodeFlags>,
     /// By the suspected node and the reporter: when the last report was read, µs.
     reports: BTreeMap<(NodeId, NodeId), u64>,
     /// A withdrawal is recorded after the marks, because the node may have read it after it had counted the report.
     withdrawn: Vec<(NodeId, NodeId)>,
     /// FAIL messages that the node has read: the failed node and the sender.
-    told: BTreeMap<NodeId, NodeId>,
+    told: LiteMap<NodeId, NodeId>,
     /// How many FAIL messages the node has sent, by the failed node and the receiver.
-    announced: BTreeMap<NodeId, BTreeMap<SocketAddr, u32>>,
+    announced: LiteMap<NodeId, BTreeMap<SocketAddr, u32>>,
 }
 
 const FAILING: NodeFlags = NodeFlags::PFAIL.union(NodeFlags::FAIL);

@@ -23,6 +23,7 @@ mod unclaimed;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use litemap::LiteMap;
 use redrill_node::{
     Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedState, StateReason,
     WriteRefusals,
@@ -63,7 +64,7 @@ pub(super) struct Observer {
     /// From its last answer, and before that from its state file.
     table: Option<Table>,
     /// The config epochs of masters, as we have recorded them.
-    epochs: BTreeMap<NodeId, u64>,
+    epochs: LiteMap<NodeId, u64>,
     state_ok: bool,
     pub(super) refusals: WriteRefusals,
     in_sync: bool,
@@ -82,11 +83,11 @@ pub(super) struct Observer {
     /// The ids in its log.
     known: Known,
     /// The header of each peer's last packet, and when the node read it, µs.
-    last_packets: BTreeMap<NodeId, (Header, u64)>,
+    last_packets: LiteMap<NodeId, (Header, u64)>,
     /// The node behind each bus address. Its table cannot say that: `CLUSTER NODES` may show addresses for clients.
     senders: BTreeMap<SocketAddr, NodeId>,
     /// The highest config epoch that each peer has sent as a master. Its last packet can be an older one.
-    claimed_epochs: BTreeMap<NodeId, u64>,
+    claimed_epochs: LiteMap<NodeId, u64>,
     unclaimed: unclaimed::Unclaimed,
 
     // Since its last answer:

@@ -3,8 +3,7 @@
 //! A node sends its pings on the links that it has opened itself, and the pongs come back on the same links. Without such
 //! a link, it counts the attempt to connect as a ping.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::NodeId;
 
 use crate::worlds::real::kernel::ObjectId;
@@ -13,7 +12,7 @@ use crate::worlds::real::kernel::ObjectId;
 pub(super) struct Pings {
     /// The links on which the last packet was a pong, with its sender.
     answered: Vec<(ObjectId, NodeId)>,
-    last_pongs_us: BTreeMap<NodeId, u64>,
+    last_pongs_us: LiteMap<NodeId, u64>,
 }
 
 impl Pings {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::{
     Body, EpochChange, Fact, KnownNode, Message, NodeFlags, NodeId, RoleChange, SavedNode,
     SlotChange, SlotMigration, SlotSet, StateReason,
@@ -12,7 +13,7 @@ use crate::judge::succession::quorum;
 
 pub(super) struct Table {
     /// Without handshakes, whose ids are placeholders.
-    pub(super) nodes: BTreeMap<NodeId, SavedNode>,
+    pub(super) nodes: LiteMap<NodeId, SavedNode>,
     myself: SavedNode,
     pub(super) current_epoch: u64,
     pub(super) has_handshake: bool,

@@ -4,10 +4,11 @@
 //! pause is long after it arrived.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::{Buf, BytesMut};
+use litemap::LiteMap;
 use memchr::memmem::find;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{
@@ -23,7 +24,7 @@ use crate::worlds::real::kernel::{Layer, ObjectId, Tap};
 
 #[derive(Default)]
 pub(in crate::worlds::real) struct Traffic {
-    links: BTreeMap<ObjectId, Link>,
+    links: LiteMap<ObjectId, Link>,
     pub(super) heard: Vec<Heard>,
     pub(super) pings: Pings,
     pub(in crate::worlds::real) bus_bytes: u64,

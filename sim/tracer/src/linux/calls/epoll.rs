@@ -5,6 +5,8 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::rc::{Rc, Weak};
 
+use litemap::LiteMap;
+
 use super::poll::{masked, timeout_of_ms};
 use crate::Network;
 use crate::linux::call::{Answer, Call, Event, Outcome, returns, waits};
@@ -23,7 +25,7 @@ pub(in crate::linux) struct Epoll {
     watches: BTreeMap<WatchKey, Watch>,
     queued: VecDeque<WatchKey>,
     /// The epolls that this one watches, by descriptor, with the data of their event.
-    inner: BTreeMap<i32, (Weak<RefCell<Epoll>>, u64)>,
+    inner: LiteMap<i32, (Weak<RefCell<Epoll>>, u64)>,
     /// The number of local changes at which Linux's half had no events.
     quiet_at: Option<u64>,
 }
