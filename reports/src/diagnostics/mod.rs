@@ -13,6 +13,7 @@ mod terminal;
 mod tests;
 
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use crate::text::counted;
 pub use codes::Code;
@@ -243,7 +244,7 @@ impl Answer {
         otherwise: impl Into<String>,
         basis: impl Into<String>,
     ) -> Self {
-        diagnostics.sort_by_key(|diagnostic| diagnostic.severity);
+        sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
         let worst = diagnostics.first().map(|first| first.severity);
         Self {
             verdict: worst.unwrap_or(Severity::Note).verdict(),

@@ -10,6 +10,7 @@ use std::ops::RangeFrom;
 
 use redrill_sim::trace::{NodeNumber, Trace};
 use serde_json::{Value, json};
+use tiny_sort::stable::sort_by_key;
 
 use crate::drawing::model::{Model, NodeTimeline, Problem, Role, Span};
 
@@ -66,7 +67,7 @@ struct Track<'a> {
 impl Track<'_> {
     /// Puts each slice on the first thread that is free at its time. `unused` has the numbers for new threads.
     fn write(mut self, events: &mut Vec<Value>, unused: &mut RangeFrom<usize>) {
-        self.slices.sort_by_key(|(_, span)| span.from_us);
+        sort_by_key(&mut self.slices, |(_, span)| span.from_us);
         let mut busy_until_us: BTreeMap<usize, u64> = BTreeMap::new();
         for (words, span) in self.slices {
             let free = busy_until_us.iter().find(|(_, us)| **us <= span.from_us);

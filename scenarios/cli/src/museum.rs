@@ -11,6 +11,7 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::TERMINAL_WIDTH;
 use redrill::sim::in_parallel;
 use serde_json::{Value, json};
+use tiny_sort::stable::sort_by;
 
 use super::{Exit, Format, files, interrupt, output};
 use crate::exit::OrExit;
@@ -187,7 +188,7 @@ fn page(searched: &[Searched]) -> String {
         .iter()
         .filter_map(|one| Some(one.found?.1))
         .collect();
-    seconds.sort_by(f64::total_cmp);
+    sort_by(&mut seconds, f64::total_cmp);
     let median = seconds.get(seconds.len() / 2);
     let median = median.map_or_else(String::new, |median| format!(", median {median:.1} s"));
     format!(

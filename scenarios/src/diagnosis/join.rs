@@ -1,6 +1,7 @@
 //! Joins diagnostics that have one cause. An import and a rehearsal each notice a dead node, and people should read it once.
 
 use redrill_reports::diagnostics::{Code, Diagnostic, Severity, codes};
+use tiny_sort::stable::sort_by_key;
 
 /// The outages of which silent nodes and broken links are a part.
 const OF_LOST_NODES: [Code; 5] = [
@@ -15,7 +16,7 @@ const OF_LOST_NODES: [Code; 5] = [
 #[must_use]
 pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
     // Keys that only a replica has can be gone within seconds.
-    all.sort_by_key(|diagnostic| {
+    sort_by_key(&mut all, |diagnostic| {
         (
             diagnostic.severity,
             diagnostic.code != codes::REPLICA_HAS_MORE_KEYS,

@@ -4,6 +4,7 @@ use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Severity};
 use redrill_reports::summary::command_line;
 use redrill_sim::words::list;
+use tiny_sort::stable::sort_by_key;
 
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::node_line;
@@ -50,7 +51,7 @@ impl RealCluster {
             .iter()
             .filter(|node| !node.flags.intersects(flags))
             .collect();
-        running.sort_by_key(|node| !node.flags.contains(NodeFlags::MYSELF));
+        sort_by_key(&mut running, |node| !node.flags.contains(NodeFlags::MYSELF));
         let listed = || running.into_iter().find_map(node_line::reachable);
         let address = self
             .asked

@@ -8,6 +8,7 @@ use miette::{
     GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteError, MietteSpanContents,
     SourceCode, SourceSpan, SpanContents,
 };
+use tiny_sort::stable::sort_by_key;
 
 use redrill_reports::escape::printable;
 use redrill_sim::limits::TooMany;
@@ -233,7 +234,7 @@ impl Diagnostics {
         let mut resolved: Vec<Diagnostic> = (self.found.into_iter())
             .map(|draft| draft.resolve(sources))
             .collect();
-        resolved.sort_by_key(|diagnostic| diagnostic.position);
+        sort_by_key(&mut resolved, |diagnostic| diagnostic.position);
         (resolved.into_iter())
             .partition(|diagnostic| diagnostic.severity == miette::Severity::Error)
     }

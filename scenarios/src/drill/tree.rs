@@ -5,6 +5,7 @@
 
 use std::ops::Range;
 
+use tiny_sort::stable::sort_by_key;
 use toml::de::{DeArray, DeTable, DeValue};
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -316,7 +317,7 @@ impl TreeBuilder<'_> {
                 value: self.value(value.get_ref(), self.whole.part(&value.span())),
             })
             .collect();
-        entries.sort_by_key(|entry| entry.key.span.range().start);
+        sort_by_key(&mut entries, |entry| entry.key.span.range().start);
         Table { entries }
     }
 

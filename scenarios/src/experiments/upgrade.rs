@@ -12,6 +12,7 @@ use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel, run};
 use serde::Serialize;
+use tiny_sort::stable::sort_by_key;
 
 /// At most this many shards are upgraded. The others would behave in the same way.
 const SHARDS: usize = 3;
@@ -265,7 +266,7 @@ fn shards(scenario: &Scenario) -> Vec<(String, Vec<String>)> {
         )
     };
     let mut shards: Vec<(String, Vec<String>)> = masters.map(shard).collect();
-    shards.sort_by_key(|(_, replicas)| replicas.is_empty());
+    sort_by_key(&mut shards, |(_, replicas)| replicas.is_empty());
     shards.truncate(SHARDS);
     shards
 }

@@ -15,6 +15,7 @@ use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::scenario::{NodeSpec, Scenario};
+use tiny_sort::stable::sort_by_key;
 use toml::Table;
 
 use crate::drill::node_patterns::{NodeNames, ZoneRule};
@@ -209,7 +210,7 @@ impl Layout {
     /// The masters with slots, in the order of these.
     pub(crate) fn masters(&self) -> Vec<usize> {
         let mut masters = Vec::from_iter(self.scenario.cluster.masters());
-        masters.sort_by_key(|it| self.nodes()[*it].slots.iter().min());
+        sort_by_key(&mut masters, |it| self.nodes()[*it].slots.iter().min());
         masters
     }
 
@@ -246,7 +247,7 @@ impl Layout {
             indexmap::IndexMap::new();
         let mut by_address = self.all(|_| true);
         let named = |node| self.scenario.deployment.host(node).map(|it| &it.name);
-        by_address.sort_by_key(|it| {
+        sort_by_key(&mut by_address, |it| {
             (
                 named(*it),
                 self.troubles[*it].lacks_address,

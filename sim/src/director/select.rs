@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use redrill_node::{NodeId, Slot, SlotSet};
+use tiny_sort::stable::sort_by_key;
 
 use super::status::Peer;
 use super::world::World;
@@ -358,8 +359,8 @@ fn minority(roles: &Roles, choices: &mut Stream) -> Vec<NodeNumber> {
     let share = (replicas.len() * count + masters.len() / 2) / masters.len();
     let key = choices.word();
     let rank = |node: &NodeNumber| draw(key, (*node).into(), 0);
-    masters.sort_by_key(rank);
-    replicas.sort_by_key(rank);
+    sort_by_key(&mut masters, rank);
+    sort_by_key(&mut replicas, rank);
     masters
         .into_iter()
         .take(count)

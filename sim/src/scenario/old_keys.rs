@@ -4,6 +4,7 @@
 //! needs no record for them.
 
 use redrill_node::{SLOT_COUNT, Slot, SlotRange, key_digest, key_slot};
+use tiny_sort::stable::sort_by_key;
 
 use super::hosts::NodeNumber;
 
@@ -54,7 +55,7 @@ pub fn old_keys<'a>(slots: impl Iterator<Item = &'a [SlotRange]>) -> Vec<OldKey>
         let master = owners[usize::from(slot)].filter(|it| left.remove(it));
         keys.extend(master.map(|master| OldKey { master, name, slot }));
     }
-    keys.sort_by_key(|it| it.master);
+    sort_by_key(&mut keys, |it| it.master);
     keys
 }
 

@@ -22,6 +22,7 @@ use litemap::LiteMap;
 use redrill_node::NodeId;
 use redrill_sim::checkers::{self, Findings};
 use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Trace};
+use tiny_sort::stable::sort_by_key;
 
 use crate::history::History;
 pub use crate::history::Span;
@@ -166,7 +167,9 @@ impl Model {
         }
         scores.retain(|_, importance| *importance > 0);
         let mut order: Vec<(NodeNumber, usize)> = scores.into_iter().collect();
-        order.sort_by_key(|(node, importance)| (std::cmp::Reverse(*importance), *node));
+        sort_by_key(&mut order, |(node, importance)| {
+            (std::cmp::Reverse(*importance), *node)
+        });
         let failovers = self.failovers.iter();
         let failovers = failovers.filter(|failover| failover.span().overlaps(part));
         let masters =

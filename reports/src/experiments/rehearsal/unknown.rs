@@ -1,6 +1,7 @@
 //! What the input does not say about the cluster, and how the results depend on it.
 
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use super::{Effect, Loss, Rehearsal, Rehearsed, Stop};
 use crate::diagnostics::{Diagnostic, NextStep, Severity, codes};
@@ -140,8 +141,9 @@ impl Rehearsal {
             }
         });
         let mut questions: Vec<_> = questions.collect();
-        questions
-            .sort_by_key(|question| (question.cautions.is_empty(), question.consequence.is_none()));
+        sort_by_key(&mut questions, |question| {
+            (question.cautions.is_empty(), question.consequence.is_none())
+        });
         questions
     }
 
@@ -220,7 +222,7 @@ impl Rehearsal {
                 }
             }
         }
-        groups.sort_by_key(|group| (group.when, !group.is_decisive));
+        sort_by_key(&mut groups, |group| (group.when, !group.is_decisive));
         let cases = groups.chunk_by(|one, next| one.when == next.when);
         cases
             .flat_map(|case| case.iter().take(MOST_RESULTS).cloned())

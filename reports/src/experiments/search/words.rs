@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
 use crate::experiments::brief::{Block, Brief, share_below, troubles};
 use crate::experiments::trials::unseen_share;
@@ -91,7 +93,7 @@ impl Breaks {
             *reasons.entry(why).or_default() += 1;
         }
         let mut reasons: Vec<_> = reasons.into_iter().collect();
-        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        sort_by_key(&mut reasons, |(_, count)| std::cmp::Reverse(*count));
         reasons
     }
 

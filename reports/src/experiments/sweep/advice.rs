@@ -2,6 +2,7 @@
 
 use redrill_sim::scenario::{AnyMeasure, Measure};
 use serde::Serialize;
+use tiny_sort::stable::sort_by;
 
 use super::costs::FAILURES_PER_YEAR;
 use super::goal::{Judged, Judgement};
@@ -183,7 +184,7 @@ impl Sweep {
             return;
         }
         let mut met = self.candidates(Judgement::Met);
-        met.sort_by(|one, other| {
+        sort_by(&mut met, |one, other| {
             self.use_of_limit(*one)
                 .total_cmp(&self.use_of_limit(*other))
         });

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use redrill_sim::checkers::Verdict as OfInvariants;
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
 use serde::Serialize;
+use tiny_sort::stable::sort_by_key;
 
 use super::weather_runs::by_seed;
 use super::{DAYS_PER_YEAR, WeatherRun};
@@ -122,7 +123,9 @@ pub enum BetterOrWorse {
 /// The measures that are compared, with their statistics. What clients notice comes first.
 fn compared() -> impl Iterator<Item = (AnyMeasure, &'static [Compared])> {
     let mut measures = AnyMeasure::ALL.to_vec();
-    measures.sort_by_key(|it| !matches!(it, AnyMeasure::WriteGap | AnyMeasure::ReadGap));
+    sort_by_key(&mut measures, |it| {
+        !matches!(it, AnyMeasure::WriteGap | AnyMeasure::ReadGap)
+    });
     let measures = measures
         .into_iter()
         .filter(|it| Definition::of(*it).is_compared);

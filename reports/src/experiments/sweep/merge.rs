@@ -1,5 +1,7 @@
 //! Puts the parts of a sweep together that several machines have run.
 
+use tiny_sort::stable::sort_by_key;
+
 use super::SweepData;
 use crate::experiments::parts::Part;
 
@@ -54,9 +56,9 @@ impl SweepData {
         }
         whole.seeds.sort_unstable();
         for configuration in &mut whole.configurations {
-            configuration.runs.sort_by_key(|run| run.seed);
+            sort_by_key(&mut configuration.runs, |run| run.seed);
         }
-        whole.parts.sort_by_key(|part| (part.of, part.number));
+        sort_by_key(&mut whole.parts, |part| (part.of, part.number));
         if whole.missing_parts().is_none() {
             whole.parts.clear();
         }

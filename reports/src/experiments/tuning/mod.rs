@@ -7,6 +7,7 @@ pub(crate) mod tests;
 mod words;
 
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by;
 
 use super::trials::{Exception, Point, Trial, Trials};
 use crate::diagnostics::RealNames;
@@ -337,7 +338,7 @@ impl Spread {
             Some(Value { value, at_least })
         });
         let mut values: Vec<Value> = values.collect::<Option<_>>()?;
-        values.sort_by(|one, other| one.value.total_cmp(&other.value));
+        sort_by(&mut values, |one, other| one.value.total_cmp(&other.value));
         let sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
         Some(Self {
             min_ms: *sorted.first()?,

@@ -5,6 +5,7 @@
 
 use redrill_sim::log::attempt::Attempt;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
+use tiny_sort::stable::sort_by_key;
 
 use super::side_effects::SideEffect;
 use crate::history::{History, NOTABLE_US, Window, ms};
@@ -24,7 +25,7 @@ pub(super) fn find(history: &History<'_>) -> Vec<SideEffect> {
     let records = &history.trace.records;
     // Shards that only stop because of another one have a shorter outage, so that other one is named.
     let mut outages = Vec::from_iter(history.outages.iter().filter(|it| it.next.is_some()));
-    outages.sort_by_key(|it| std::cmp::Reverse(it.span.length_us()));
+    sort_by_key(&mut outages, |it| std::cmp::Reverse(it.span.length_us()));
     let mut found = Vec::new();
     let clients = (0..).zip(&model.header().clients);
     for (client, info) in clients.filter(|it| it.1.is_program) {

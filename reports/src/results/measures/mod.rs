@@ -37,6 +37,7 @@ use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
 use redrill_sim::scenario::{AnyMeasure, Measure};
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, RunTimes, ms, since_ms};
 use crate::statistics::quantile;
@@ -337,7 +338,7 @@ impl<'a> Tally<'a> {
 
 fn steps(history: &History<'_>, failovers: &[Failover]) -> Vec<StepMeasure> {
     let mut faults: Vec<_> = history.nodes.faults.sources.values().collect();
-    faults.sort_by_key(|(fault, _)| fault.record);
+    sort_by_key(&mut faults, |(fault, _)| fault.record);
     let steps = faults.into_iter().filter_map(|(fault, _)| {
         let step = fault.step()?;
         let caused = failovers

@@ -4,6 +4,7 @@ use redrill_node::SlotRange;
 use redrill_sim::checkers::Findings;
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by;
 
 use super::stories::{self, Course, Story};
 use crate::history::{Cause, Fault, History, Length, Outage, State, Window};
@@ -127,7 +128,7 @@ pub(super) fn all(
         *index += of_clients.partition_point(|gap| gap.from_ms < all[*index].from_ms);
     }
     all.extend(of_clients);
-    all.sort_by(|one, other| one.from_ms.total_cmp(&other.from_ms));
+    sort_by(&mut all, |one, other| one.from_ms.total_cmp(&other.from_ms));
     (all, stories)
 }
 
@@ -144,7 +145,7 @@ fn of_clients(history: &History<'_>) -> Vec<ShardOutage> {
         }
     });
     let mut all: Vec<ShardOutage> = of_clients.collect();
-    all.sort_by(|one, other| one.from_ms.total_cmp(&other.from_ms));
+    sort_by(&mut all, |one, other| one.from_ms.total_cmp(&other.from_ms));
     all
 }
 

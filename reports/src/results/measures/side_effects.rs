@@ -9,6 +9,7 @@ use redrill_sim::contact::Pair;
 use redrill_sim::network::Port;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::{sort_by, sort_by_key};
 
 use crate::history::{History, NOTABLE_US, RunTimes, ms};
 use crate::text::rough_time;
@@ -58,8 +59,12 @@ impl super::Measures {
 /// Hours of weather can have thousands, and each result of a sweep would contain them.
 pub(super) fn longest(mut all: Vec<SideEffect>) -> Vec<SideEffect> {
     const MOST: usize = 10;
-    all.sort_by(|one, other| other.lasted_ms.total_cmp(&one.lasted_ms));
-    all.sort_by_key(|effect| (!effect.has_lost_clients, !effect.is_event()));
+    sort_by(&mut all, |one, other| {
+        other.lasted_ms.total_cmp(&one.lasted_ms)
+    });
+    sort_by_key(&mut all, |effect| {
+        (!effect.has_lost_clients, !effect.is_event())
+    });
     all.truncate(MOST);
     all
 }

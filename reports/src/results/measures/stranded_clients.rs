@@ -9,6 +9,7 @@ use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
 use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
+use tiny_sort::stable::sort_by_key;
 
 use super::side_effects::SideEffect;
 use super::stories::list;
@@ -256,7 +257,7 @@ impl<'a> StrandedClients<'a> {
         let mut all: Vec<Failures> = all
             .filter(|it| it.count >= MIN_FAILURES && it.to_us - it.from_us >= NOTABLE_US)
             .collect();
-        all.sort_by_key(|it| (it.obstacle, it.is_lost(times), it.from_us));
+        sort_by_key(&mut all, |it| (it.obstacle, it.is_lost(times), it.from_us));
         let groups = all.chunk_by(|one, next| {
             (one.obstacle, one.is_lost(times)) == (next.obstacle, next.is_lost(times))
                 && next.from_us <= one.to_us
@@ -271,7 +272,7 @@ impl<'a> StrandedClients<'a> {
 /// Only clients that have failed with the same masters can share a sentence.
 fn by_side(group: &[Failures]) -> impl Iterator<Item = Vec<Failures>> {
     let mut group = group.to_vec();
-    group.sort_by_key(|failures| failures.client);
+    sort_by_key(&mut group, |failures| failures.client);
     let mut sides: BTreeMap<BTreeSet<NodeNumber>, Vec<Failures>> = BTreeMap::new();
     for own in group.chunk_by(|one, next| one.client == next.client) {
         let masters = own.iter().map(|failures| failures.master).collect();

@@ -2,6 +2,7 @@
 
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by;
 
 use super::outages::seen_by_clients;
 use crate::history::{Absence, Fault, History, NOTABLE_US, Span, Window};
@@ -46,7 +47,9 @@ pub(super) fn all(history: &History<'_>) -> Vec<Unanswered> {
     let mut all: Vec<_> = absences
         .map(|absence| unanswered(history, absence))
         .collect();
-    all.sort_by(|one, other| one.fault_at_ms.total_cmp(&other.fault_at_ms));
+    sort_by(&mut all, |one, other| {
+        one.fault_at_ms.total_cmp(&other.fault_at_ms)
+    });
     all
 }
 

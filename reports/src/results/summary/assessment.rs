@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::fmt;
 
 use redrill_sim::scenario::AnyMeasure;
+use tiny_sort::stable::sort_by_key;
 
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
@@ -106,7 +107,7 @@ impl RunSummary {
         );
         issues.extend(self.steps_expected.iter().map(Issue::Step));
         issues.retain(|issue| issue.outcome() != DrillOutcome::Pass);
-        issues.sort_by_key(|issue| issue.key());
+        sort_by_key(&mut issues, |issue| issue.key());
         issues
     }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::{Measure, Unit};
+use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, RunSummary};
 use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, Story, programs};
@@ -103,7 +104,7 @@ impl<'a> Assessment<'a> {
         for run in &self.runs {
             lines.extend(lines_of(run).into_iter().map(|line| with_seed(run, line)));
         }
-        lines.sort_by_key(|line| (line.topic, Reverse(line.weight)));
+        sort_by_key(&mut lines, |line| (line.topic, Reverse(line.weight)));
         lines.dedup_by(|line, worse| has_many && line.topic == worse.topic);
         // Shards that suffered the same share one explanation.
         let mut said = BTreeSet::new();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::scenario::{AnyMeasure, Expectation, ExpectedStep, Statistic, StepExpectation};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::{sort_by, sort_by_key};
 
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
 use crate::history::{Fault, History};
@@ -33,7 +34,9 @@ pub(super) fn worst_first(
     runs: &[RunSummary],
 ) -> Vec<Failure> {
     let mut by_outage: Vec<&RunSummary> = runs.iter().collect();
-    by_outage.sort_by(|one, other| longest_outage_ms(other).total_cmp(&longest_outage_ms(one)));
+    sort_by(&mut by_outage, |one, other| {
+        longest_outage_ms(other).total_cmp(&longest_outage_ms(one))
+    });
     let mut failures = Vec::new();
     for run in by_outage {
         // The sentences have no time, so one that comes again says nothing new.
@@ -56,7 +59,7 @@ pub(super) fn worst_first(
         let missed = missed(limit, result, invocation, runs).into_iter();
         failures.extend(missed.map(|failure| (Issue::Limit(result).key(), failure)));
     }
-    failures.sort_by_key(|(key, _)| *key);
+    sort_by_key(&mut failures, |(key, _)| *key);
     failures.into_iter().map(|(_, failure)| failure).collect()
 }
 
@@ -178,7 +181,9 @@ fn missed(
         (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run, alone))
     });
     let mut alone: Vec<_> = alone.collect();
-    alone.sort_by(|(_, one), (_, other)| distance(other).total_cmp(&distance(one)));
+    sort_by(&mut alone, |(_, one), (_, other)| {
+        distance(other).total_cmp(&distance(one))
+    });
     let mut failures = Vec::new();
     let is_extreme = matches!(overall.statistic, Statistic::Min | Statistic::Max);
     if alone.is_empty() || (runs.len() > 1 && !is_extreme) {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, PreEscaped, html};
 use serde::Serialize;
+use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
 use super::stage::Stage;
@@ -156,7 +157,7 @@ impl Data {
             .nodes()
             .map(|node| (node.number, node_data(model, node, &mut strings)))
             .collect();
-        nodes.sort_by_key(|(number, _)| *number);
+        sort_by_key(&mut nodes, |(number, _)| *number);
         let drawn = model.nodes_to_draw(model.run, ALL_NODES, SOME_NODES);
         let zones = model
             .zones_of(&drawn)

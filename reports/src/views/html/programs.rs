@@ -6,6 +6,7 @@ use litemap::LiteMap;
 use maud::{Markup, html};
 use redrill_sim::judge::programs::{Executed, Fate, fates};
 use redrill_sim::log::attempt::{End, Purpose};
+use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
 use super::sections::Column::{Number, Words};
@@ -50,7 +51,7 @@ pub(super) fn section(model: &Model, run: &RunReport<'_>) -> Markup {
             .map(|it| ((it.first.sent_us, 0), row(it, model)))
             .chain(faults),
     );
-    all.sort_by_key(|it| it.0);
+    sort_by_key(&mut all, |it| it.0);
     html! {
         section aria-labelledby="programs" {
             h2 #programs { "Commands of programs" }
@@ -131,7 +132,7 @@ fn rows<'a>(fates: &'a [Fate<'a>], model: &Model) -> Vec<Row<'a>> {
             });
         }
     }
-    rows.sort_by_key(|it| it.first.sent_us);
+    sort_by_key(&mut rows, |it| it.first.sent_us);
     rows
 }
 

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
+use tiny_sort::stable::sort_by_key;
 
 use super::examples::{known_bugs, known_file};
 use super::{HuntArguments, file_name, real, repeat};
@@ -109,7 +110,7 @@ pub(super) fn summary(report: &HuntReport) -> String {
 /// The most frequent reasons why runs proved nothing.
 pub(super) fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
     let mut reasons: Vec<&Reason> = hunted.reasons.iter().collect();
-    reasons.sort_by_key(|reason| Reverse(reason.runs));
+    sort_by_key(&mut reasons, |reason| Reverse(reason.runs));
     reasons.into_iter().take(3)
 }
 

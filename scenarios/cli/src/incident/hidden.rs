@@ -4,13 +4,14 @@ use std::cmp::Reverse;
 
 use redrill::import::RealCluster;
 use redrill::reports::diagnostics::{Diagnostic, codes};
+use tiny_sort::stable::sort_by_key;
 
 pub(super) const ADDRESS: &str = "HOST";
 
 pub(super) fn hide(cluster: &RealCluster, diagnostics: &mut [Diagnostic]) {
     let mut hosts = cluster.hosts();
     // One address can be the start of another.
-    hosts.sort_by_key(|host| Reverse(host.len()));
+    sort_by_key(&mut hosts, |host| Reverse(host.len()));
     for diagnostic in diagnostics {
         // These quote the input.
         if diagnostic.code == codes::UNREAD_INPUT {

@@ -6,6 +6,7 @@ use redrill::internal::Logged;
 use redrill::reports::diagnostics::{
     Answer, Diagnostic, Screen, Section, View, WrittenFile, codes,
 };
+use tiny_sort::stable::sort_by_key;
 
 use redrill::reports::rehearsal::PlacedNode;
 use redrill_node::NodeId;
@@ -139,7 +140,7 @@ pub(super) fn show(
         }
     }
     if arguments.format != Format::Human {
-        found.for_json.sort_by_key(|diagnostic| diagnostic.severity);
+        sort_by_key(&mut found.for_json, |diagnostic| diagnostic.severity);
         let json = Json {
             schema_version: SCHEMA_VERSION,
             diagnostics: found

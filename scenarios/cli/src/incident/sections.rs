@@ -4,6 +4,7 @@ use redrill::reports::diagnostics::{Block, Section};
 use redrill::reports::text::{counted, rough_time};
 use redrill::sim::words::list;
 use redrill_tools::incident::{Evidence, Incident, Outage};
+use tiny_sort::stable::{sort_by, sort_by_key};
 
 /// If there were more outages, only the longest ones are listed.
 const MOST_LISTED: usize = 4;
@@ -18,8 +19,10 @@ pub(super) fn outages(all: &[Outage], chosen: Option<usize>, has_details: bool) 
         return Section::new("", []);
     }
     let mut longest: Vec<usize> = (0..all.len()).collect();
-    longest.sort_by(|one, other| all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms));
-    longest.sort_by_key(|index| Some(*index) != chosen);
+    sort_by(&mut longest, |one, other| {
+        all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms)
+    });
+    sort_by_key(&mut longest, |index| Some(*index) != chosen);
     longest.truncate(if has_details {
         MOST_LISTED_IN_DETAILS
     } else {

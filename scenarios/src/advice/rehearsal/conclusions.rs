@@ -6,6 +6,7 @@ use redrill_reports::advice::check_command;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
 use redrill_reports::rehearsal::limits::Judged;
 use redrill_reports::rehearsal::{Effect, Rehearsal, Rehearsed};
+use tiny_sort::stable::sort_by_key;
 
 use super::bench::Tested;
 use super::failures::{Fault, Subject};
@@ -60,7 +61,7 @@ impl Findings<'_> {
         found.extend(rehearsal.questions(|fact| {
             unknowns::ask_running_nodes(self.layout, fact).filter(|_| !self.options.has_asked_nodes)
         }));
-        found.sort_by_key(|diagnostic| diagnostic.severity);
+        sort_by_key(&mut found, |diagnostic| diagnostic.severity);
         rehearsal.diagnostics = found;
         if let Some(plan) = &mut rehearsal.plan {
             let rest: Vec<_> = (0..self.accepted.len())

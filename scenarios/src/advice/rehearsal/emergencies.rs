@@ -3,6 +3,7 @@
 use redrill_reports::advice::Advice;
 use redrill_reports::rehearsal::{Emergency, Stop};
 use redrill_reports::text::rough_time;
+use tiny_sort::stable::sort_by_key;
 
 use super::bench::{Bench, Tested};
 use super::failures::{self, Fault, Subject};
@@ -31,7 +32,9 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         | Subject::AllPods => it.effect.stop.stays_down(),
     };
     let mut down = Vec::from_iter(results.iter().filter(has_way_out));
-    down.sort_by_key(|it| !matches!(it.failure.subject(), Subject::Place(_)));
+    sort_by_key(&mut down, |it| {
+        !matches!(it.failure.subject(), Subject::Place(_))
+    });
     down.truncate(MOST_EMERGENCIES);
     let found = redrill_sim::in_parallel(down.len(), bench.jobs, |index| {
         let emergency = (!bench.is_stopped()).then(|| emergency(layout, down[index]));

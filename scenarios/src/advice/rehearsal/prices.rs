@@ -5,6 +5,7 @@ use std::sync::atomic::AtomicBool;
 use redrill_reports::rehearsal::Effect;
 use redrill_reports::remedies::Harm;
 use redrill_reports::text::rough_time;
+use tiny_sort::stable::sort_by_key;
 
 use super::bench::{Bench, effect};
 use super::drills::drill;
@@ -73,7 +74,7 @@ impl<'a> Prices<'a> {
             })
         });
         let mut worse: Vec<_> = worse.collect();
-        worse.sort_by_key(|(is_mild, _)| *is_mild);
+        sort_by_key(&mut worse, |(is_mild, _)| *is_mild);
         let sentences = worse.into_iter().map(|(_, sentence)| sentence);
         Ok(self
             .pause(&after.layout)?

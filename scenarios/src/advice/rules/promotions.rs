@@ -10,6 +10,7 @@ use redrill_sim::checkers::describe_slots;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::state::NodeState;
 use redrill_sim::words::list;
+use tiny_sort::stable::sort_by_key;
 
 use super::dead_ends::Situation;
 use super::restore::{Heir, Restore};
@@ -57,7 +58,7 @@ impl Situation<'_> {
             let mut replicas: Vec<_> = members
                 .filter(|(_, node)| node.replica_of == Some(master))
                 .collect();
-            replicas.sort_by_key(|(replica, node)| {
+            sort_by_key(&mut replicas, |(replica, node)| {
                 let condition = self.layout.troubles[usize::from(*replica)].condition;
                 (condition, !node.may_stand)
             });

@@ -2,6 +2,7 @@
 
 use redrill_node::{Config, quoted};
 use redrill_reports::rehearsal::{Effect, Loss};
+use tiny_sort::stable::sort_by_key;
 
 use super::configure::{set, set_masterauth};
 use crate::advice::change::Change;
@@ -19,7 +20,7 @@ pub(crate) const OF_MIGRATION: [Rule; 1] = [allow_migration];
 /// The nodes that run, replicas first: they can pause for a fork without harm.
 fn running(layout: &Layout) -> Vec<usize> {
     let mut nodes = layout.running();
-    nodes.sort_by_key(|it| layout.nodes()[*it].replica_of.is_none());
+    sort_by_key(&mut nodes, |it| layout.nodes()[*it].replica_of.is_none());
     nodes
 }
 

@@ -23,6 +23,7 @@ use redrill_reports::text::rough_time;
 use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
 use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
 use redrill_sim::{RunError, in_parallel};
+use tiny_sort::stable::sort_by_key;
 
 use crate::advice::script::shell::Shell;
 use crate::advice::trial::Trial;
@@ -182,7 +183,7 @@ fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
         }));
     }
     moments.extend(deletions::moments(scenario, &trace.records, began_us));
-    moments.sort_by_key(|it| it.at_us);
+    sort_by_key(&mut moments, |it| it.at_us);
     moments
 }
 

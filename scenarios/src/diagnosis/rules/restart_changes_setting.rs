@@ -6,6 +6,7 @@
 use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
 use redrill_sim::scenario::passwords;
 use redrill_sim::words::list;
+use tiny_sort::stable::sort_by_key;
 
 use crate::diagnosis::cluster::Cluster;
 use crate::drill::Difference;
@@ -22,7 +23,9 @@ pub(crate) const REMEDY: &str =
 /// The most dangerous comes first, and so gets the blame for lost data.
 pub(crate) fn find(cluster: &Cluster<'_>) -> Vec<Diagnostic> {
     let mut changes: Vec<_> = cluster.changes.iter().collect();
-    changes.sort_by_key(|change| DANGEROUS.map(|directive| directive != change.directive));
+    sort_by_key(&mut changes, |change| {
+        DANGEROUS.map(|directive| directive != change.directive)
+    });
     changes
         .into_iter()
         .map(|change| of_restart(cluster, change))

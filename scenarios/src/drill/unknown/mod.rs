@@ -6,6 +6,8 @@
 mod catalogue;
 pub(crate) mod logins;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::Span;
 use super::tree::{Node, Table, Value};
@@ -128,7 +130,7 @@ impl Search<'_> {
                 .add(error.help("list them: \"unknown: FIRST or SECOND\""));
         }
         let rank = |value: &String| fact.values.iter().position(|(listed, _)| listed == value);
-        values.sort_by_key(|value| rank(value).unwrap_or(usize::MAX));
+        sort_by_key(&mut values, |value| rank(value).unwrap_or(usize::MAX));
         Some(Unknown {
             fact,
             values,

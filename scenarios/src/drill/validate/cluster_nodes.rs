@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use redrill_node::{Engine, NodeId, SLOT_COUNT, SlotRange};
 use redrill_sim::scenario::NodeSpec;
+use tiny_sort::stable::sort_by_key;
 
 use super::Checker;
 use super::cluster::{LAST_PORT, zones};
@@ -357,7 +358,7 @@ fn report_slots(drafts: &[NodeDraft<'_>], all: Span, checker: &mut Checker<'_, '
     let mut ranges: Vec<(SlotRange, Span)> = (drafts.iter())
         .flat_map(|draft| draft.slots.iter().copied())
         .collect();
-    ranges.sort_by_key(|(range, _)| *range);
+    sort_by_key(&mut ranges, |(range, _)| *range);
     let mut next = 0_usize;
     let mut before: Option<Span> = None;
     let mut gap: Option<SlotRange> = None;

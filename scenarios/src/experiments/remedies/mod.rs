@@ -15,6 +15,7 @@ use indexmap::IndexSet;
 use redrill_reports::remedies::{Harm, Remedies, Remedy};
 use redrill_reports::summary::RunSummary;
 use redrill_sim::{RunError, in_parallel};
+use tiny_sort::stable::sort_by;
 
 use self::variant::{Runs, Variant, setup};
 use crate::advice::rehearsal::prices::Prices;
@@ -221,7 +222,7 @@ impl Search<'_> {
                 None => best.push(variant),
             }
         }
-        best.sort_by(|one, other| score(other).total_cmp(&score(one)));
+        sort_by(&mut best, |one, other| score(other).total_cmp(&score(one)));
         best.truncate(MOST_SHOWN);
         best
     }

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
+use tiny_sort::stable::sort_by_key;
 
 use super::chosen_settings::hostname;
 use super::copies::Shard;
@@ -95,7 +96,9 @@ impl<'a> Imported<'a> {
                 node,
             })
             .collect();
-        nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
+        sort_by_key(&mut nodes, |named| {
+            (named.master.is_some(), order(&named.name))
+        });
         names::name_after_pods(&mut nodes, known);
         let zones = zones::assign(&mut nodes, rules)?;
         lost_nodes::mark_lost(&mut nodes, known);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
+use tiny_sort::stable::sort_by_key;
 
 use super::list_doubts::Doubt;
 use super::lists::NodeList;
@@ -51,7 +52,7 @@ impl View {
     /// `None` without nodes.
     pub(crate) fn new(nodes: Vec<SavedNode>) -> Option<Self> {
         let mut by_id: Vec<usize> = (0..nodes.len()).collect();
-        by_id.sort_by_key(|index| nodes[*index].id);
+        sort_by_key(&mut by_id, |index| nodes[*index].id);
         Some(Self {
             by_id,
             myself: nodes
@@ -91,7 +92,7 @@ fn two_masters(views: &[View]) -> Option<Doubt> {
 pub(crate) fn newest(lists: Vec<Vec<SavedNode>>) -> NodeList {
     let count = lists.len();
     let mut views: Vec<View> = lists.into_iter().rev().filter_map(View::new).collect();
-    views.sort_by_key(|view| Reverse((view.epoch, view.last_pong_ms)));
+    sort_by_key(&mut views, |view| Reverse((view.epoch, view.last_pong_ms)));
     let mut observers = BTreeSet::new();
     let (current, older): (Vec<&View>, Vec<&View>) = views.iter().partition(|view| {
         !view.is_behind(&views[0])
@@ -144,7 +145,9 @@ fn claims<'a>(views: &[&'a View]) -> Vec<&'a SavedNode> {
     claims.retain(|node| {
         !node.slots.is_empty() && (is_myself(node) || !observers.contains(&node.id))
     });
-    claims.sort_by_key(|node| Reverse((node.config_epoch, is_myself(node))));
+    sort_by_key(&mut claims, |node| {
+        Reverse((node.config_epoch, is_myself(node)))
+    });
     claims
 }
 

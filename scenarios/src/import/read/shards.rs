@@ -6,6 +6,7 @@ use std::sync::Arc;
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotRange, SlotSet};
 use serde_json::Value;
+use tiny_sort::stable::sort_by_key;
 
 use super::{lists, pasted};
 
@@ -86,7 +87,9 @@ fn flatten(value: &Value, words: &mut Vec<String>) {
         Value::Object(fields) => {
             // In the order of the reply: the slots come before the nodes, and the id before all else.
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
-            fields.sort_by_key(|(name, _)| KEYS.iter().position(|key| key == name));
+            sort_by_key(&mut fields, |(name, _)| {
+                KEYS.iter().position(|key| key == name)
+            });
             for (name, value) in fields {
                 words.push(name.clone());
                 flatten(value, words);
@@ -201,7 +204,7 @@ impl Reader {
         let is_master = |node: &&mut SavedNode| node.flags.contains(NodeFlags::MASTER);
         // A master that failed may be listed beside the one that replaced it.
         let mut masters: Vec<&mut SavedNode> = shard.iter_mut().filter(is_master).collect();
-        masters.sort_by_key(|node| node.flags.contains(NodeFlags::FAIL));
+        sort_by_key(&mut masters, |node| node.flags.contains(NodeFlags::FAIL));
         let master = masters.into_iter().next().map(|master| {
             master.slots = Arc::new(ranges.iter().collect::<SlotSet>());
             master.id

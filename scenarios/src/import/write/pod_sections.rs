@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::toml_text::{comment, quoted};
 use crate::import::read::kubernetes::deployed::Deployed;
 use crate::import::read::kubernetes::keys::{Certainty, Found, Key};
@@ -39,7 +41,7 @@ impl Deployed {
         }
         for budget in &self.budgets {
             let mut covered = budget.nodes.clone();
-            covered.sort_by_key(|it| (names[*it].len(), names[*it]));
+            sort_by_key(&mut covered, |it| (names[*it].len(), names[*it]));
             let (name, most) = (quoted(&budget.name), budget.max_unavailable);
             let _ = writeln!(
                 text,

@@ -6,6 +6,7 @@
 
 use redrill_node::SlotRange;
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use super::cluster_model::{ClusterModel, Process};
 use super::served_slots::ServedSlots;
@@ -81,7 +82,7 @@ impl DualMasterTracker {
 
     pub(super) fn finish(mut self, at_us: u64) -> Vec<DualMaster> {
         self.end(at_us);
-        self.ended.sort_by_key(|dual| (dual.from_us, dual.nodes));
+        sort_by_key(&mut self.ended, |dual| (dual.from_us, dual.nodes));
         self.ended
     }
 

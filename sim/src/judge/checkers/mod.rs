@@ -82,6 +82,7 @@ mod write_pauses;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 pub use crate::released::Check;
 #[doc(hidden)]
@@ -321,8 +322,8 @@ pub fn check(trace: &Trace) -> Findings {
             findings.unknown(Some(it.code), it.at_us, &it.evidence, words);
         }
     }
-    findings.violations.sort_by_key(|violation| violation.at_us);
-    findings.unknowns.sort_by_key(|unknown| unknown.at_us);
+    sort_by_key(&mut findings.violations, |violation| violation.at_us);
+    sort_by_key(&mut findings.unknowns, |unknown| unknown.at_us);
     findings
 }
 

@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use redrill_node::{Fact, SLOT_COUNT, SlotRange};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use super::cluster_model::ClusterModel;
 use super::dual_masters::DualMaster;
@@ -167,8 +168,7 @@ impl CoverageTracker {
 
     pub(super) fn finish(mut self, at_us: u64) -> Vec<UnservedSlots> {
         self.end(at_us);
-        self.unserved
-            .sort_by_key(|gap| (gap.from_us, gap.to_us, gap.last));
+        sort_by_key(&mut self.unserved, |gap| (gap.from_us, gap.to_us, gap.last));
         self.unserved
     }
 

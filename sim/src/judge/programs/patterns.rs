@@ -8,6 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use tiny_sort::stable::sort_by_key;
+
 use crate::log::attempt::{Attempt, Purpose, constant_part};
 use crate::log::trace::{Event, Phase, Record};
 
@@ -115,7 +117,7 @@ fn vocabulary_of(family: &[Pattern<'_>]) -> Vocabulary {
     let mut positions: Vec<_> = (1..PARTS)
         .filter_map(|position| Some((position, few(family.iter().map(|whole| whole.0[position]))?)))
         .collect();
-    positions.sort_by_key(|(_, parts)| parts.len());
+    sort_by_key(&mut positions, |(_, parts)| parts.len());
     let mut vocabulary = Vocabulary::default();
     for (position, mut parts) in positions {
         if position != QUALIFIER {

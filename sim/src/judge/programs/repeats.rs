@@ -7,6 +7,8 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::{Executed, Fate};
 use crate::judge::checkers::survivors::{ExecutionId, survivors};
 use crate::log::attempt::{Attempt, End};
@@ -92,7 +94,7 @@ pub fn repeats<'a>(trace: &Trace, fates: &[&'a Fate<'a>]) -> Vec<Repeat<'a>> {
             }));
         }
     }
-    found.sort_by_key(|repeat| (repeat.doubt, repeat.first.sent_us));
+    sort_by_key(&mut found, |repeat| (repeat.doubt, repeat.first.sent_us));
     found
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::SlotRange;
+use tiny_sort::stable::sort_by_key;
 
 use super::rhythm::Rhythm;
 use crate::log::attempt::{Attempt, End, WithoutFaults};
@@ -50,7 +51,7 @@ impl Routes {
             slots.iter().map(move |range| (*range, node))
         };
         let mut shards = Vec::from_iter(nodes.zip(0..).flat_map(of_node));
-        shards.sort_by_key(|it| it.0.first);
+        sort_by_key(&mut shards, |it| it.0.first);
         let routes = BTreeMap::new();
         Self { shards, routes }
     }

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tiny_sort::stable::sort_by_key;
+
 use super::rhythm::{JITTER_US, Rhythm};
 use super::{Pattern, Patterns, Routes};
 use crate::log::attempt::{Attempt, End, WithoutFaults, constant_part};
@@ -231,7 +233,9 @@ impl<'a> AllSeries<'a> {
         // The log has room for one comparison in each command, and its shard says more.
         let mut commands = BTreeSet::new();
         stops.retain(|stop| commands.insert(stop.last.index));
-        stops.sort_by_key(|stop| (stop.symptom, stop.failure.is_none(), stop.since_us));
+        sort_by_key(&mut stops, |stop| {
+            (stop.symptom, stop.failure.is_none(), stop.since_us)
+        });
         stops
     }
 

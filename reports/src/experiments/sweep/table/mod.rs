@@ -11,6 +11,7 @@ mod year;
 use litemap::LiteMap;
 use redrill_sim::checkers::{LossCause, Verdict};
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
+use tiny_sort::stable::sort_by_key;
 
 use super::compare::{self, BetterOrWorse};
 use super::goal::{Judged, Judgement};
@@ -690,7 +691,7 @@ impl<'a> Page<'a> {
             }
         }
         let mut reasons: Vec<_> = reasons.into_iter().collect();
-        reasons.sort_by_key(|(_, (count, _))| std::cmp::Reverse(*count));
+        sort_by_key(&mut reasons, |(_, (count, _))| std::cmp::Reverse(*count));
         let lines = reasons
             .iter()
             .take(MAX_REASONS)

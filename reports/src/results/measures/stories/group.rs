@@ -6,6 +6,7 @@ use redrill_node::SlotSet;
 use redrill_sim::checkers::slot_map::describe_slots;
 use redrill_sim::trace::{Evidence, FaultKind, NodeNumber};
 use redrill_sim::weather::WeatherKind;
+use tiny_sort::stable::sort_by_key;
 
 use super::course::{Course, Ending};
 use super::{list, obstacles, up_to};
@@ -29,7 +30,7 @@ pub(crate) fn groups<'a>(history: &'a History<'a>, courses: &'a [Course<'a>]) ->
             is_alike && shards.insert(courses[other].outage.shard)
         });
         let mut alike: Vec<usize> = alike.collect();
-        alike.sort_by_key(|other| courses[*other].outage.shard);
+        sort_by_key(&mut alike, |other| courses[*other].outage.shard);
         for other in &alike {
             is_told[*other] = true;
         }

@@ -22,6 +22,7 @@ use std::fmt;
 
 use redrill_sim::checkers::{Findings, Invariant};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by;
 
 pub use self::because::Because;
 pub(super) use self::course::Course;
@@ -178,7 +179,7 @@ impl Story {
     /// Of two events for one thing, the first stays.
     fn in_order(mut self) -> Self {
         use StoryEventKind::{End, Losing, Noticed, Refusal};
-        self.events.sort_by(|one, other| {
+        sort_by(&mut self.events, |one, other| {
             one.at_ms
                 .total_cmp(&other.at_ms)
                 .then((one.kind, one.line).cmp(&(other.kind, other.line)))

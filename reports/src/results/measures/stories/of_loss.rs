@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use redrill_node::Fact;
 use redrill_sim::checkers::{LossCause, LostWrite};
 use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange};
+use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
 use super::{Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, replicas, time};
@@ -60,7 +61,7 @@ impl<'a> Loss<'a> {
             loss.count += 1;
         }
         let mut all: Vec<Self> = groups.into_values().collect();
-        all.sort_by_key(|loss| Reverse(loss.count));
+        sort_by_key(&mut all, |loss| Reverse(loss.count));
         all
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use redrill_node::Fact;
 use redrill_sim::checkers::Violation;
 use redrill_sim::trace::{Event, FaultEvent, NodeNumber, ProcessChange, Trace};
+use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
 use super::{Log, MOST_EVENTS, Story, StoryEvent, StoryEventKind as Kind};
@@ -107,7 +108,9 @@ impl<'t> Scene<'t> {
             .filter_map(|index| change(&log, index))
             .filter(|event| event.at_ms >= 0.0)
             .collect();
-        changes.sort_by_key(|event| (event.kind == Kind::Promotion, event.line));
+        sort_by_key(&mut changes, |event| {
+            (event.kind == Kind::Promotion, event.line)
+        });
         events.extend(
             changes
                 .into_iter()

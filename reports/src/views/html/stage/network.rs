@@ -8,6 +8,7 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::trace::{Evidence, Header, NodeNumber, Record};
 use serde::Serialize;
+use tiny_sort::stable::sort_by_key;
 
 use super::notes::{Note, Notes, Topic};
 use crate::results::measures::list;
@@ -95,7 +96,7 @@ impl Network {
         }
         let votes =
             |node: &&NodeNumber| model.node(**node).is_some_and(|now| now.view.votes(**node));
-        sides.sort_by_key(|side| {
+        sort_by_key(&mut sides, |side| {
             Reverse((side.nodes.iter().filter(votes).count(), side.nodes.len()))
         });
         let mut alone = Side::default();

@@ -3,6 +3,7 @@
 use litemap::LiteMap;
 use redrill_sim::trace::NodeNumber;
 use serde::Serialize;
+use tiny_sort::stable::sort_by_key;
 
 /// A card has at most one note of each topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -84,7 +85,7 @@ impl Notes {
     }
 
     pub(super) fn in_order(mut self) -> Vec<Change> {
-        self.changes.sort_by_key(|(at_us, ..)| *at_us);
+        sort_by_key(&mut self.changes, |(at_us, ..)| *at_us);
         self.changes
     }
 }

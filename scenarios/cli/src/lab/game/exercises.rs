@@ -3,6 +3,7 @@
 use redrill::Drill;
 use redrill::sim::scenario::Cluster;
 use redrill::sim::succession::quorum;
+use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -108,7 +109,7 @@ impl Exercise {
         let draw =
             |purpose: &str, seed: usize| xxh3_64_with_seed(purpose.as_bytes(), seed as u64) as u32;
         let mut kinds = KINDS.each_ref();
-        kinds.sort_by_key(|kind| draw(kind.title, index / KINDS.len()));
+        sort_by_key(&mut kinds, |kind| draw(kind.title, index / KINDS.len()));
         let kind = kinds[index % KINDS.len()];
         let scenario = drill.scenario();
         let masters = victims(&scenario.cluster, draw("victim", index) as usize)?;

@@ -6,6 +6,7 @@
 use std::mem::{Discriminant, discriminant};
 
 use redrill_sim::fault::Settling;
+use tiny_sort::stable::sort_by_key;
 
 use crate::advice::change::act::{Act, Kept};
 use crate::advice::change::first_step;
@@ -117,7 +118,7 @@ fn most_telling_first(mishaps: Vec<Mishap>) -> Vec<Mishap> {
         (mishap.kind.urgency + 4 * *earlier, mishap)
     });
     let mut ranked: Vec<_> = ranked.collect();
-    ranked.sort_by_key(|(rank, _)| *rank);
+    sort_by_key(&mut ranked, |(rank, _)| *rank);
     ranked.into_iter().map(|(_, mishap)| mishap).collect()
 }
 

@@ -12,6 +12,8 @@ pub(super) mod seen;
 mod tests;
 pub(crate) mod told;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::imported::Imported;
 use super::lone_shards;
 use crate::import::read::look::Position;
@@ -151,7 +153,9 @@ impl Imported<'_> {
         let shard = |master: usize| {
             // Of equal copies, the first one is kept.
             let mut replicas: Vec<usize> = self.state.replicas_of(master).collect();
-            replicas.sort_by_key(|replica| self.nodes[*replica].is_outside_its_shard());
+            sort_by_key(&mut replicas, |replica| {
+                self.nodes[*replica].is_outside_its_shard()
+            });
             let nodes = [master].into_iter().chain(replicas);
             let listed = nodes.map(|node| seen::copy(self, master, node)).collect();
             self.shard(master, self.with_lone(master, listed))

@@ -9,6 +9,7 @@ use redrill_reports::text::counted;
 use redrill_sim::checkers::{Findings, check};
 use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::Trace;
+use tiny_sort::stable::sort_by_key;
 
 use super::events_without_outage;
 use crate::incident::read::dates;
@@ -193,7 +194,7 @@ impl Analysis {
             || self.unknown_everywhere(),
             |episode| self.unknown(episode),
         ));
-        diagnostics.sort_by_key(|diagnostic| diagnostic.severity);
+        sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
         story.extend(elsewhere);
         let told = || Some(event.or_else(|| self.worst_event(&remarks))?[0].at_ms());
         let began_ms = episode
@@ -343,7 +344,7 @@ impl Analysis {
                 .map(move |line| Sign { who, line: *line })
         });
         let mut first: Vec<Sign> = first.collect();
-        first.sort_by_key(Sign::at_ms);
+        sort_by_key(&mut first, Sign::at_ms);
         let all = first.into_iter().take(MOST_LINES).chain(cited);
         let all: BTreeMap<_, Sign> = all
             .map(|it| ((it.at_ms(), it.line.file, it.line.number, it.line.text), it))
@@ -377,9 +378,9 @@ impl Weighed {
     fn of(mut kept: Vec<Statement>) -> Self {
         let left_out = kept.len().saturating_sub(MOST_STATEMENTS);
         if left_out > 0 {
-            kept.sort_by_key(|it| std::cmp::Reverse(it.deed.weight));
+            sort_by_key(&mut kept, |it| std::cmp::Reverse(it.deed.weight));
             kept.truncate(MOST_STATEMENTS);
-            kept.sort_by_key(Statement::at_ms);
+            sort_by_key(&mut kept, Statement::at_ms);
         }
         Self { kept, left_out }
     }

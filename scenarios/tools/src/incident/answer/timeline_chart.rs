@@ -2,6 +2,7 @@
 
 use litemap::LiteMap;
 use redrill_reports::html::{Bar, BarKind, Lane, Timeline};
+use tiny_sort::stable::{sort_by, sort_by_key};
 
 use crate::incident::read::processes::is_of_start;
 use crate::incident::read::{Role, dates};
@@ -104,10 +105,12 @@ impl Analysis {
             })
             .collect();
         let is_down = |lane: &Lane| lane.bars.iter().any(|it| it.kind == BarKind::Down);
-        lanes.sort_by_key(|it| std::cmp::Reverse((is_down(it), it.bars.len())));
+        sort_by_key(&mut lanes, |it| {
+            std::cmp::Reverse((is_down(it), it.bars.len()))
+        });
         let left_out = lanes.len().saturating_sub(MOST_LANES);
         lanes.truncate(MOST_LANES);
-        lanes.sort_by(|one, other| {
+        sort_by(&mut lanes, |one, other| {
             (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name))
         });
         Timeline {

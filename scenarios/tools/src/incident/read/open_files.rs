@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use flate2::bufread::MultiGzDecoder;
+use tiny_sort::stable::sort_by;
 
 use redrill::internal::decode_text;
 
@@ -40,7 +41,7 @@ impl LogFile {
                 }
             }
         }
-        files.sort_by(|one, other| one.path.cmp(&other.path));
+        sort_by(&mut files, |one, other| one.path.cmp(&other.path));
         Ok(files)
     }
 

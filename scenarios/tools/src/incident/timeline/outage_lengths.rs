@@ -3,6 +3,8 @@
 //! No line says when a master stopped: it may have hung before it crashed, and its replica may have noticed it late. So
 //! logs prove only a lower bound. We collect the stretches of time that two lines prove, and join those that overlap.
 
+use tiny_sort::stable::sort_by_key;
+
 use super::lines_about_nodes::{Clue, WRITABLE_DELAY_MS};
 use super::node_absences::{Absence, End};
 use super::nodes::{Nodes, Sign};
@@ -45,7 +47,7 @@ pub(crate) fn longest(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>)
     let clock = |sign: Sign| nodes[sign.who].clock;
     let mut stretches = stretches(absence, nodes, timeout_ms);
     stretches.retain(|it| clock(it.from) == clock(it.to) && it.length_ms() >= 0);
-    stretches.sort_by_key(|it| (clock(it.from), it.start_ms()));
+    sort_by_key(&mut stretches, |it| (clock(it.from), it.start_ms()));
     let mut joined: Vec<Proof> = Vec::new();
     for next in &stretches {
         match joined.last_mut() {

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use tiny_sort::stable::sort_by_key;
+
 use super::ancestry::{Ancestry, KeyKind};
 use super::executions::{Executions, Write};
 use super::final_read::Audit;
@@ -105,7 +107,9 @@ impl LedgerBuilder {
         let unread = self.judge_keys(header, &mut search, findings);
         report_unread(cluster, &unread, findings);
         let mut lost = std::mem::take(&mut findings.ledger.lost);
-        lost.sort_by_key(|lost| (lost.acknowledged_us, lost.evidence.first().copied()));
+        sort_by_key(&mut lost, |lost| {
+            (lost.acknowledged_us, lost.evidence.first().copied())
+        });
         flag(cluster, &lost, findings);
         findings.ledger.lost = lost;
     }

@@ -22,6 +22,7 @@ mod turning_points;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 pub(super) use self::lost_writes::LedgerBuilder;
 pub(super) use self::old_versions::OldVersions;
@@ -207,7 +208,7 @@ impl LossLedger {
                 writes,
             })
             .collect();
-        groups.sort_by_key(|group| std::cmp::Reverse(group.writes));
+        sort_by_key(&mut groups, |group| std::cmp::Reverse(group.writes));
         groups
     }
 }
