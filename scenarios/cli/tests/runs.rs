@@ -646,3 +646,16 @@ fn tune_does_not_overwrite_its_input() {
     );
     assert_eq!(std::fs::read_to_string(input).unwrap(), KILL);
 }
+
+#[test]
+fn a_joined_line_says_if_not_each_node_has_logged_it_about_each() {
+    let folder = tempfile::tempdir().unwrap();
+    for (fault, is_partial) in [("cut = 'zone:a'", true), ("crash = 'r1'", false)] {
+        let drill = format!(
+            "duration = '13s'\ncluster.zones = ['a', 'b', 'c']\nconfig.cluster-node-timeout = 5000\nstep = [{{ at = '5s', {fault} }}]"
+        );
+        std::fs::write(folder.path().join("drill.toml"), drill).unwrap();
+        let page = redrill(folder.path(), &["run", "drill.toml", "--timeline"]).out;
+        assert_eq!(page.contains("these)"), is_partial, "{fault}");
+    }
+}

@@ -107,7 +107,16 @@ impl Model {
         let texts = events
             .iter()
             .map(|event| Self::without_name(event, &event.text, &self.full_name(event.about)));
+        let count = |of: fn(&&EventLine) -> Option<NodeNumber>| {
+            events.iter().map(of).collect::<BTreeSet<_>>().len()
+        };
+        let has_all_pairs = events.len() >= count(|event| event.node) * count(|event| event.about);
         self.combined(texts).join(" · ")
+            + if has_all_pairs {
+                ""
+            } else {
+                " (each about some of these)"
+            }
     }
 
     /// The labels of events that share a marker. Labels that differ only in the node that they are

@@ -663,6 +663,7 @@ export const mountTimeline = (data, hooks) => {
     const all = nodes.length > 6 ? ` title="${escape(nodes.map((node) => D.nodes[node].name).join(", "))}"` : "";
     const why = [
       events.every((other) => other.note === event.note) && event.note,
+      events.length < new Set(nodes).size * new Set(events.map((other) => other.about)).size && "each about some of these",
       last.time - event.time >= 5e4 && "within " + duration(last.time - event.time),
     ].filter(Boolean).join(", ");
     return `<tr class="${event.important ? "important" : "detail"}"><td><button type="button" data-event="${event.index}">${at(event.time)}</button></td><td${all}>${escape(listed(nodes))}</td><td><span class="log">${LEVEL[event.level] ? LEVEL[event.level] + " " : ""}${escape(combined(events, "text"))}</span>${why ? ` <span class="why">${escape(why)}</span>` : ""}</td></tr>`;
