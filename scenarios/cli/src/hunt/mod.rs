@@ -13,7 +13,7 @@ use redrill_node::Engine;
 
 use self::finding::Finding;
 pub(super) use self::page::{HuntJson, merged_page};
-use self::page::{how_to_accept, known_findings, main_reasons, summary, unseen, verdict};
+use self::page::{how_to_accept, main_reasons, verdict};
 use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
@@ -187,37 +187,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     } else {
         outcome
     };
-    let mut page = verdict(shown);
-    page += &summary(&report);
-    for example in examples::still_broken(&report, &arguments.out) {
-        page.extend(["  ", &example.command, "\n"]);
-    }
-    page += &compared;
-    let in_full = if arguments.details {
-        news.len()
-    } else {
-        news.len().min(1)
-    };
-    page.extend(
-        news[..in_full]
-            .iter()
-            .map(|finding| finding.text(&arguments.out)),
-    );
-    page.extend(
-        news[in_full..]
-            .iter()
-            .map(|finding| finding.brief(&arguments.out)),
-    );
-    if !news.is_empty() || !report.still_broken.is_empty() {
-        page += &how_to_accept(arguments);
-    }
-    let known = known_findings(&report, &|name| Some(arguments.out.join(name)));
-    page = page::with_rest(
-        page,
-        &report,
-        &(known + &unseen(&report)),
-        arguments.details,
-    );
+    let page = verdict(shown) + &page::body(arguments, &report, &compared, &news);
     let found = news
         .iter()
         .map(|finding| finding.json(&arguments.out))

@@ -9,7 +9,8 @@ use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
 use tiny_sort::stable::sort_by_key;
 
-use super::examples::{known_bugs, known_file};
+use super::examples::{known_bugs, known_file, still_broken};
+use super::finding::Finding;
 use super::{HuntArguments, file_name, real, repeat};
 use crate::{Exit, Format, output};
 
@@ -45,13 +46,47 @@ pub(super) fn verdict(outcome: DrillOutcome) -> String {
     format!("{line}\n\n")
 }
 
+/// `compared` has the lines about the baseline.
+pub(super) fn body(
+    arguments: &HuntArguments,
+    report: &HuntReport,
+    compared: &str,
+    news: &[Finding],
+) -> String {
+    let mut page = summary(report);
+    for example in still_broken(report, &arguments.out) {
+        page.extend(["  ", &example.command, "\n"]);
+    }
+    page += compared;
+    let in_full = if arguments.details {
+        news.len()
+    } else {
+        news.len().min(1)
+    };
+    page.extend(
+        news[..in_full]
+            .iter()
+            .map(|finding| finding.text(&arguments.out)),
+    );
+    page.extend(
+        news[in_full..]
+            .iter()
+            .map(|finding| finding.brief(&arguments.out)),
+    );
+    if !news.is_empty() || !report.still_broken.is_empty() {
+        page += &how_to_accept(arguments);
+    }
+    let known = known_findings(report, &|name| Some(arguments.out.join(name)));
+    with_rest(page, report, &(known + &unseen(report)), arguments.details)
+}
+
 pub(super) fn how_to_accept(arguments: &HuntArguments) -> String {
     let file = arguments.regressions.display();
     let text = format!("To accept a problem, add accepted = \"REASON\" to its entry in {file}.");
     format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
-pub(super) fn summary(report: &HuntReport) -> String {
+fn summary(report: &HuntReport) -> String {
     let HuntReport { hunted, took_s, .. } = report;
     let runs = hunted.runs + report.released.runs;
     let per_s = runs as f64 / took_s.max(0.001);
@@ -115,10 +150,7 @@ pub(super) fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
 }
 
 /// Alarms that are caused by bugs that the servers are known to have. `find` gives the path of a saved drill.
-pub(super) fn known_findings(
-    report: &HuntReport,
-    find: &dyn Fn(&str) -> Option<PathBuf>,
-) -> String {
+fn known_findings(report: &HuntReport, find: &dyn Fn(&str) -> Option<PathBuf>) -> String {
     let mut text = String::new();
     for (cause, seeds) in known_bugs(report) {
         let (drills, first) = (counted(seeds.len() as u64, "drill"), seeds[0]);
@@ -136,7 +168,7 @@ pub(super) fn known_findings(
 }
 
 /// Adds the known bugs and the coverage. If they do not fit on a screen, only the names of the bugs are left.
-pub(super) fn with_rest(page: String, report: &HuntReport, rest: &str, details: bool) -> String {
+fn with_rest(page: String, report: &HuntReport, rest: &str, details: bool) -> String {
     const SCREEN_LINES: usize = 40;
     if details || page.lines().chain(rest.lines()).count() <= SCREEN_LINES {
         return page + rest;
@@ -153,7 +185,7 @@ pub(super) fn with_rest(page: String, report: &HuntReport, rest: &str, details: 
     )
 }
 
-pub(super) fn unseen(report: &HuntReport) -> String {
+fn unseen(report: &HuntReport) -> String {
     if report.is_of_programs() {
         return report
             .faults
