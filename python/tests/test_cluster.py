@@ -60,7 +60,8 @@ def test_the_url_has_the_password_and_no_file_has_it(drill: Cluster) -> None:
         assert redis.set("foo", "bar")
     result = drill.stop()
     assert "S3cret" not in result.text
-    assert [file.name for file in result.folder.iterdir() if b"S3cret" in file.read_bytes()] == []
+    files = [path for path in result.folder.rglob("*") if path.is_file()]
+    assert [file.name for file in files if b"S3cret" in file.read_bytes()] == []
 
 
 def test_an_unknown_number_of_lost_writes_is_a_problem_unless_any_is_accepted(drill: Cluster) -> None:
