@@ -65,7 +65,7 @@ impl Folder {
         fs::read_to_string(self.0.path().join(file)).unwrap()
     }
 
-    /// `~` stands for a space within a word.
+    /// Splits the command at its spaces. To put a space into one argument, write `~`.
     fn run(&self, command: &str) -> Done {
         let old = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
         let words: Vec<_> = command

@@ -1,4 +1,4 @@
-//! Where the masters are after a time of this weather, if nobody moves them back.
+//! Estimates which nodes are masters after months of failovers, if no operator restores the first placement.
 //!
 //! Each failover moves a master to the host of a replica. Weather that hits a zone or a named node then meets other masters than
 //! at first, so its harm changes. To simulate a year would take too long. We only draw which faults come, and assume that each
