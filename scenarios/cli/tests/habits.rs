@@ -229,11 +229,25 @@ fn a_drill_that_names_an_address_causes_no_connection() {
 #[test]
 fn the_same_limits_work_in_each_command() {
     for name in with("--expect <") {
-        let done = Folder::new().run(&format!(
-            "{} --expect outage<1ms,coverage-gap~max~<~1h,lost-acked-writes~==~0",
-            use_of(&name).unwrap()
-        ));
-        assert_eq!(done.code, 100, "{name}\n{}{}", done.out, done.err);
+        for (outage, is_missed) in [("outage<1ms", true), ("coverage-gap~max~<~1h", false)] {
+            // Other failures than that of the drill do lose writes.
+            let loss = if is_missed {
+                ",lost-acked-writes~==~0,lost-acked-writes~count~==~0"
+            } else {
+                ""
+            };
+            let done = Folder::new().run(&format!(
+                "{} --expect {outage}{loss}",
+                use_of(&name).unwrap()
+            ));
+            let codes: &[_] = if is_missed { &[100] } else { &[0, 103] };
+            assert!(
+                codes.contains(&done.code),
+                "{name} {outage}\n{}{}",
+                done.out,
+                done.err
+            );
+        }
     }
 }
 

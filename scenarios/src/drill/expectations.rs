@@ -12,7 +12,7 @@ use super::suggest::did_you_mean;
 use super::tree::{Entry, Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
-pub(super) fn measure_of(name: &str) -> Option<AnyMeasure> {
+pub(crate) fn measure_of(name: &str) -> Option<AnyMeasure> {
     if name == "outage" {
         return Some(AnyMeasure::CoverageGap);
     }
@@ -177,7 +177,10 @@ fn measure_in(entry: &Entry, subject: &Subject) -> Result<AnyMeasure, Box<Draft>
 const USAGE: &str = "write a statistic, a comparison and a bound, as in \"p(99) < 10s\" or \
                      \"count == 0\"";
 
-fn parse(text: &str, measure: AnyMeasure) -> Result<Expectation<AnyMeasure>, ParseError> {
+pub(super) fn parse(
+    text: &str,
+    measure: AnyMeasure,
+) -> Result<Expectation<AnyMeasure>, ParseError> {
     let (comparison, symbol) = comparison(text, USAGE)?;
     let bound_text = text[symbol.end..].trim();
     // Without a statistic, each value must meet the limit.
@@ -193,7 +196,7 @@ fn parse(text: &str, measure: AnyMeasure) -> Result<Expectation<AnyMeasure>, Par
     let statistic = statistic.map_err(|error| error.at(0..symbol.start))?;
     let bound_at = text.len() - text[symbol.end..].trim_start().len();
     let bound = bound(bound_text, statistic, measure)
-        .map_err(|error| error.at(bound_at..bound_at + bound_text.len()))?;
+        .map_err(|error| error.shifted(bound_at, bound_text.len()))?;
     Ok(Expectation {
         measure,
         statistic,
@@ -241,7 +244,7 @@ pub(super) fn comparison(
     Ok((comparison, range))
 }
 
-pub(super) fn statistic(text: &str) -> Result<Statistic, ParseError> {
+fn statistic(text: &str) -> Result<Statistic, ParseError> {
     const NAMES: &[&str] = &["min", "mean", "median", "p(99)", "max", "count"];
     match text {
         "min" => return Ok(Statistic::Min),
@@ -271,11 +274,7 @@ pub(super) fn statistic(text: &str) -> Result<Statistic, ParseError> {
 }
 
 /// Parses a bound into the unit of [`Expectation::bound`].
-pub(super) fn bound(
-    text: &str,
-    statistic: Statistic,
-    measure: AnyMeasure,
-) -> Result<f64, ParseError> {
+fn bound(text: &str, statistic: Statistic, measure: AnyMeasure) -> Result<f64, ParseError> {
     if text.is_empty() {
         return Err(ParseError::new(
             "this expectation has no bound",
@@ -346,7 +345,7 @@ mod tests {
     fn errors_have_their_position_in_the_line() {
         assert_eq!(time("max = 5s").unwrap_err().range, Some(4..5));
         assert_eq!(time("maximum < 5s").unwrap_err().range, Some(0..8));
-        assert_eq!(time("max < 5sek").unwrap_err().range, Some(6..10));
+        assert_eq!(time("max < 5sek").unwrap_err().range, Some(7..10));
         assert!(time("max 5s").is_err());
         assert!(time("p(101) < 5s").is_err());
         assert!(time("== 5s").is_err());

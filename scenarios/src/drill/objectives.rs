@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use indexmap::IndexMap;
 use redrill_reports::sweep::{Goal, GoalStatistic, PERIODS};
-use redrill_sim::scenario::{AnyMeasure, Comparison, Statistic, Unit};
+use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic, Unit};
 
 use super::expectations;
 use super::suggest::did_you_mean;
@@ -32,31 +33,20 @@ pub(crate) fn parse(text: &str) -> Result<Vec<Goal<AnyMeasure>>, ParseError> {
 /// The overrides that put a list of limits into `[expect]`, in place of those for the same measures.
 #[must_use]
 pub fn limits_as_overrides(lists: &[String]) -> Vec<String> {
-    let limits: Vec<_> = lists
-        .iter()
-        .flat_map(|list| list.split(','))
-        .map(|text| {
-            let name = name_in(text);
-            let written = &text[name.clone()];
-            (
-                expectations::measure_of(written).map_or(written, |measure| measure.name()),
-                text[name.end..].trim(),
-            )
-        })
-        .collect();
-    let mut overrides: Vec<_> = limits
-        .iter()
-        .map(|(name, _)| {
-            let own: Vec<_> = limits
-                .iter()
-                .filter(|(other, _)| other == name)
-                .map(|(_, limit)| *limit)
-                .collect();
-            format!("expect.{name}={}", toml::Value::from(own))
-        })
-        .collect();
-    overrides.dedup();
-    overrides
+    let mut by_measure: IndexMap<&str, Vec<&str>> = IndexMap::new();
+    for text in lists.iter().flat_map(|list| list.split(',')) {
+        let name = name_in(text);
+        let written = &text[name.clone()];
+        let measure = expectations::measure_of(written).map_or(written, |measure| measure.name());
+        by_measure
+            .entry(measure)
+            .or_default()
+            .push(text[name.end..].trim());
+    }
+    by_measure
+        .into_iter()
+        .map(|(measure, limits)| format!("expect.{measure}={}", toml::Value::from(limits)))
+        .collect()
 }
 
 fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
@@ -64,42 +54,59 @@ fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
         return Err(ParseError::new("empty objective", "expected an objective").help(USAGE));
     }
     let (measure, name) = measure(text)?;
+    let limit = &text[name.end..];
+    let goal = upper_limit(limit, measure).map_err(|error| error.shifted(name.end, limit.len()))?;
+    Ok(Goal {
+        text: text.trim().to_owned(),
+        ..goal
+    })
+}
+
+/// What follows the name of a measure: a rate, or an upper limit as in `[expect]`.
+pub(crate) fn upper_limit(text: &str, measure: AnyMeasure) -> Result<Goal<AnyMeasure>, ParseError> {
     let (comparison, symbol) = expectations::comparison(text, USAGE)?;
-    let is_upper = matches!(comparison, Comparison::Less | Comparison::LessOrEqual);
-    // No measure is negative.
-    let is_zero = comparison == Comparison::Equal && text[symbol.end..].trim() == "0";
-    if !is_upper && !is_zero {
-        return Err(
-            ParseError::new("an objective must be an upper limit", "not <, <= or == 0")
-                .at(symbol)
-                .help("use < or <=; to forbid something, limit its rate: < 0.01/day"),
-        );
-    }
-    let between = name.end..symbol.start;
-    let bound_at = text.len() - text[symbol.end..].trim_start().len();
-    let bound_text = text[symbol.end..].trim();
-    let bound_range = bound_at..bound_at + bound_text.len();
-    let (statistic, bound) = match (text[between.clone()].trim(), bound_text.find('/')) {
-        ("", Some(slash)) => {
-            rate(bound_text, slash, measure).map_err(|error| with_position(error, bound_range))?
+    let (written, bound_text) = (text[..symbol.start].trim(), text[symbol.end..].trim());
+    let comparison = match comparison {
+        Comparison::Less | Comparison::LessOrEqual => comparison,
+        // No measure is negative.
+        Comparison::Equal if bound_text == "0" => Comparison::LessOrEqual,
+        Comparison::Equal | Comparison::GreaterOrEqual | Comparison::Greater => {
+            return Err(ParseError::new(
+                "an objective must be an upper limit",
+                "not <, <= or == 0",
+            )
+            .at(symbol)
+            .help("use < or <=; to forbid something, limit its rate: < 0.01/day"));
         }
-        (written, _) => {
-            let statistic = statistic(written).map_err(|error| error.at(between))?;
-            let bound = limit(bound_text, statistic, measure)
-                .map_err(|error| with_position(error, bound_range))?;
-            (statistic, bound)
+    };
+    let end = text.trim_end().len();
+    let bound_at = end - bound_text.len();
+    let (statistic, bound) = match bound_text.find('/') {
+        Some(slash) if written.is_empty() => {
+            rate(bound_text, slash, measure).map_err(|error| with_position(error, bound_at..end))?
+        }
+        Some(slash) => {
+            return Err(ParseError::new(
+                "a statistic cannot be combined with a rate",
+                "unexpected rate",
+            )
+            .at(bound_at + slash..end)
+            .help("remove the statistic, or the period after the slash"));
+        }
+        None => {
+            let limit = expectations::parse(text, measure)?;
+            (
+                statistic(&limit, written).map_err(|error| error.at(0..symbol.start))?,
+                limit.bound,
+            )
         }
     };
     Ok(Goal {
         measure,
         statistic,
-        comparison: if is_zero {
-            Comparison::LessOrEqual
-        } else {
-            comparison
-        },
+        comparison,
         bound,
-        text: text.trim().to_owned(),
+        text: text.to_owned(),
     })
 }
 
@@ -110,7 +117,7 @@ fn with_position(error: ParseError, range: Range<usize>) -> ParseError {
     }
 }
 
-fn name_in(text: &str) -> Range<usize> {
+pub(crate) fn name_in(text: &str) -> Range<usize> {
     let start = text.len() - text.trim_start().len();
     let end = text[start..]
         .find(|letter: char| letter.is_whitespace() || "<>=!".contains(letter))
@@ -136,13 +143,17 @@ fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
     }
 }
 
-fn statistic(text: &str) -> Result<GoalStatistic, ParseError> {
-    match expectations::statistic(text)? {
+fn statistic(limit: &Expectation<AnyMeasure>, text: &str) -> Result<GoalStatistic, ParseError> {
+    match limit.statistic {
         Statistic::Median => Ok(GoalStatistic::Quantile(0.5)),
         Statistic::Percentile(percent) if percent > 0.0 && percent < 100.0 => {
             Ok(GoalStatistic::Quantile(percent / 100.0))
         }
         Statistic::Max => Ok(GoalStatistic::Max),
+        // None in all runs is none in each.
+        Statistic::Count if limit.bound == 0.0 && limit.measure.per() == Per::Run => {
+            Ok(GoalStatistic::Max)
+        }
         Statistic::Percentile(_) | Statistic::Min | Statistic::Mean | Statistic::Count => {
             Err(ParseError::new(
                 format!("`{text}` cannot be used in an objective"),
@@ -151,22 +162,6 @@ fn statistic(text: &str) -> Result<GoalStatistic, ParseError> {
             .help("use median, p95, p99 or max, or a rate such as < 0.01/day"))
         }
     }
-}
-
-fn limit(text: &str, statistic: GoalStatistic, measure: AnyMeasure) -> Result<f64, ParseError> {
-    if let Some(slash) = text.find('/') {
-        return Err(ParseError::new(
-            "a statistic cannot be combined with a rate",
-            "unexpected rate",
-        )
-        .at(slash..text.len())
-        .help("remove the statistic, or the period after the slash"));
-    }
-    let statistic = match statistic {
-        GoalStatistic::Quantile(share) => Statistic::Percentile(share * 100.0),
-        GoalStatistic::Max | GoalStatistic::PerDay => Statistic::Max,
-    };
-    expectations::bound(text, statistic, measure)
 }
 
 /// Parses a rate such as `0.01/day`.

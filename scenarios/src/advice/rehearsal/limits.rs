@@ -1,6 +1,11 @@
 //! Reads the limits of `--expect`.
 
 use redrill_reports::rehearsal::limits::{Limit, Limited};
+use redrill_reports::sweep::GoalStatistic;
+use redrill_sim::scenario::{AnyMeasure, Comparison};
+
+use crate::drill::expectations::measure_of;
+use crate::drill::objectives::{name_in, upper_limit};
 
 /// Reads a list such as `outage < 30s, loss <= 1s`.
 ///
@@ -18,31 +23,38 @@ pub fn parse_limits(text: &str) -> Result<Vec<Limit>, String> {
 }
 
 fn limit(text: &str) -> Option<Limit> {
-    let (name, rest) = text.split_at(text.find(['<', '='])?);
-    let name = name.trim().trim_end_matches(" max").trim();
-    let (comparison, bound) = ["<=", "==", "<", "="]
-        .into_iter()
-        .find_map(|it| Some((it, rest.strip_prefix(it)?.trim())))?;
-    let (of, comparison, bound) = match (name, comparison, bound) {
-        ("outage" | "coverage-gap", ..) => (Limited::Outage, comparison, bound),
-        ("loss", ..) => (Limited::Loss, comparison, bound),
+    let (name, rest) = text.split_at(name_in(text).end);
+    // `loss` is the time whose writes are lost, so it reads like an outage.
+    let measure = measure_of(if name == "loss" { "outage" } else { name })?;
+    let goal = upper_limit(&in_todays_spelling(rest), measure)
+        .ok()
+        .filter(|goal| goal.statistic == GoalStatistic::Max)?;
+    let is_inclusive = goal.comparison != Comparison::Less;
+    let (of, bound_ms, is_inclusive) = match (measure, goal.bound, is_inclusive) {
+        (_, 0.0, false) => return None,
+        (AnyMeasure::CoverageGap, ms, _) if name == "loss" => (Limited::Loss, ms, is_inclusive),
+        (AnyMeasure::CoverageGap, ms, _) => (Limited::Outage, ms, is_inclusive),
         // A rehearsal has its own clients, so no other number of writes says anything about yours.
-        ("lost-acked-writes", "<", "1") | ("lost-acked-writes", "<=" | "==" | "=", "0") => {
-            (Limited::Loss, "==", "0")
+        (AnyMeasure::LostAckedWrites, 0.0, true) | (AnyMeasure::LostAckedWrites, 1.0, false) => {
+            (Limited::Loss, 0.0, true)
         }
         _ => return None,
     };
-    let bound_ms = match bound {
-        "0" | "none" => 0.0,
-        time => crate::drill::duration(time)?.as_secs_f64() * 1000.0,
-    };
-    let is_inclusive = comparison != "<";
-    (is_inclusive || bound_ms > 0.0).then(|| Limit {
+    Some(Limit {
         text: text.to_owned(),
         of,
         bound_ms,
         is_inclusive,
     })
+}
+
+/// `--require` took `= none` for `<= 0`.
+fn in_todays_spelling(limit: &str) -> String {
+    let limit = limit.replace("none", "0");
+    match limit.trim_start().strip_prefix('=') {
+        Some(bound) => format!("<={}", bound.trim_start_matches('=')),
+        None => limit,
+    }
 }
 
 #[cfg(test)]
@@ -59,6 +71,7 @@ mod tests {
             read("outage<30s, loss = 0"),
             Ok(vec![(30_000.0, false), (0.0, true)])
         );
+        assert_eq!(read("loss == none"), read("lost-acked-writes count == 0"));
         for wrong in ["", "outage > 3s", "outage < 30", "latency < 1s", "loss < 0"] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
