@@ -1,6 +1,6 @@
 //! A drill on the cluster of another one, and steps for one node after another.
 
-use redrill::sim::scenario::Trigger;
+use redrill::sim::scenario::{AnyMeasure, Trigger, Unit};
 use redrill::sweep::{Options, Sweep};
 use redrill::{Drill, InvalidDrill, LIBRARY, TextStyle};
 
@@ -101,6 +101,32 @@ fn times_and_limits_follow_the_node_timeout() {
     );
     assert_eq!(limits(&fast)[0], "failover-time max < 5s");
     assert!(warnings(&slow).contains("failovers max <= 1"));
+}
+
+#[test]
+fn a_limit_of_the_user_for_harm_stays_or_is_named_in_a_warning() {
+    for measure in AnyMeasure::ALL
+        .iter()
+        .filter(|measure| **measure != AnyMeasure::Failovers)
+    {
+        let is_time = measure.unit() == Unit::Time;
+        let [written, followed] = if is_time { ["10s", "20s"] } else { ["1"; 2] };
+        let name = measure.name();
+        let text = format!(
+            "cluster.masters = 3\nconfig.cluster-node-timeout = 5000\nexpect.{name} = 'max <= {written}'"
+        );
+        let drill = on(OTHER, Drill::parse(&text).unwrap()).unwrap();
+        assert_eq!(
+            drill.scenario().all_expectations()[0].text,
+            format!("{name} max <= {followed}")
+        );
+        assert_eq!(
+            warnings(&drill).contains("this limit follows"),
+            is_time,
+            "{name}"
+        );
+    }
+    assert!(!warnings(&library_on(OTHER, "az-loss")).contains("this limit follows"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use super::layout::Renaming;
 use super::times;
 use crate::drill::DrillFile;
 use crate::drill::diagnostic::{Diagnostics, Draft};
+use crate::drill::library::LibraryDrill;
 use crate::drill::source::{Sources, Span};
 use crate::drill::tree::{self, Entry, Table, Value};
 use crate::drill::validate::{has_long_lists, layout};
@@ -64,9 +65,16 @@ pub(super) fn merge(
     if let (Some(own), Some(other)) = (layout(drill, sources), layout(&cluster, sources)) {
         Renaming::new(&own, &other).apply(drill, diagnostics);
     }
-    times::follow(drill, &cluster);
+    let is_of_library = drill
+        .get("expect")
+        .is_some_and(|limits| LibraryDrill::named(&sources.of(limits.key.span).name).is_some());
+    for warning in times::follow(drill, &cluster) {
+        if !is_of_library {
+            diagnostics.add(warning);
+        }
+    }
     if drill.get("cluster").is_some() {
-        times::drop_limits_of_own_cluster(drill, diagnostics);
+        times::drop_limits_of_own_cluster(drill, is_of_library, diagnostics);
     }
     warn_of_lost_settings(drill, &cluster, diagnostics);
     for key in OF_CLUSTER.into_iter().chain(OF_CLUSTER_IF_KNOWN) {

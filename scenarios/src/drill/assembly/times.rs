@@ -1,7 +1,7 @@
 //! Makes the times and limits of a drill fit the node-timeout of another cluster.
 
 use redrill_node::Config;
-use redrill_sim::scenario::Unit;
+use redrill_sim::scenario::{AnyMeasure, Unit};
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
 use crate::drill::expectations::measure_of;
@@ -17,11 +17,14 @@ const DETECTION: f64 = 1.5;
 
 /// With a longer node-timeout everything takes longer in proportion, so that a fault that outlasted it still does. With
 /// a shorter one only the limits change. A drill that names no node-timeout is meant for any.
-pub(super) fn follow(drill: &mut Table, cluster: &Table) {
+///
+/// Returns a warning for each limit that has changed.
+pub(super) fn follow(drill: &mut Table, cluster: &Table) -> Vec<Draft> {
+    let mut changed = Vec::new();
     let default_us = Config::default().cluster_node_timeout_ms as f64 * 1000.0;
     let new_us = node_timeout_us(cluster).unwrap_or(default_us);
     let Some(old_us) = node_timeout_us(drill).filter(|it| *it != new_us) else {
-        return;
+        return changed;
     };
     let factor = (new_us / old_us).max(1.0);
     let stretch = |node: &mut Node| {
@@ -37,32 +40,44 @@ pub(super) fn follow(drill: &mut Table, cluster: &Table) {
                 .flat_map(|it| &mut it.entries)
                 .filter(|it| TIMES_OF_STEPS.contains(&it.key.value.as_str()))
                 .for_each(|it| stretch(&mut it.value)),
-            ("expect", _) => entry.value.change_texts("", &mut |measure, text, _| {
-                if measure_of(measure).is_some_and(|it| it.unit() == Unit::Time) {
-                    follow_limit(text, old_us, new_us);
+            ("expect", _) => entry.value.change_texts("", &mut |measure, text, span| {
+                if measure_of(measure).is_some_and(|it| it.unit() == Unit::Time)
+                    && let Some(new) = followed_limit(text, old_us, new_us)
+                {
+                    let message = format!(
+                        "this limit follows the node-timeout of the cluster, and is now `{new}`"
+                    );
+                    changed.push(
+                        Draft::warning(message, span, "changed")
+                            .help(format!("to keep it, remove {NODE_TIMEOUT} from the drill")),
+                    );
+                    *text = new;
                 }
             }),
             _ => {}
         }
     }
+    changed
 }
 
 /// A limit below the node-timeout is not about the detection of a failure.
-fn follow_limit(text: &mut String, old_us: f64, new_us: f64) {
+fn followed_limit(text: &str, old_us: f64, new_us: f64) -> Option<String> {
     let (comparison, bound) = split(text);
-    let Some(us) = duration_us(bound).ok().filter(|it| *it >= old_us) else {
-        return;
-    };
+    let us = duration_us(bound).ok().filter(|it| *it >= old_us)?;
     let us = match new_us > old_us {
         true => us * new_us / old_us,
         false => (us - DETECTION * (old_us - new_us)).max(us * new_us / old_us),
     };
-    *text = format!("{comparison} {}", time_text(us));
+    Some(format!("{comparison} {}", time_text(us)))
 }
 
 /// "At least so bad" and "three failovers" describe the drill's own cluster. Upper limits of times and shares, and "none",
-/// are what anybody wants.
-pub(super) fn drop_limits_of_own_cluster(drill: &mut Table, diagnostics: &mut Diagnostics) {
+/// are what anybody wants. Users also want their own limits of harm, such as lost writes, but those of the library only describe.
+pub(super) fn drop_limits_of_own_cluster(
+    drill: &mut Table,
+    is_of_library: bool,
+    diagnostics: &mut Diagnostics,
+) {
     let Some(entry) = drill.get_mut("expect") else {
         return;
     };
@@ -79,7 +94,10 @@ pub(super) fn drop_limits_of_own_cluster(drill: &mut Table, diagnostics: &mut Di
                 return true;
             };
             let (comparison, bound) = split(text);
-            let stays = !comparison.contains('>') && (!is_count || bound == "0");
+            let is_wanted = !is_of_library
+                && comparison.contains('<')
+                && measure_of(name) != Some(AnyMeasure::Failovers);
+            let stays = !comparison.contains('>') && (!is_count || bound == "0" || is_wanted);
             dropped.extend((!stays).then(|| format!("{name} {text}")));
             stays
         };
