@@ -31,13 +31,17 @@ const TIMEOUTS: &str = "config.cluster-node-timeout=500,1000";
 const GAP: &str = "write-gap max < 10s";
 
 fn swept(more: &str, set: &str, objectives: &[&str]) -> SweepResult {
+    swept_drill(&format!("{FAILURE}{more}"), set, objectives)
+}
+
+fn swept_drill(drill: &str, set: &str, objectives: &[&str]) -> SweepResult {
     let options = Options {
-        set: vec![set.to_owned()],
+        set: set.split(" and ").map(str::to_owned).collect(),
         slo: objectives.iter().map(ToString::to_string).collect(),
         seeds: Some(0..4),
         ..Options::default()
     };
-    let sweep = Sweep::parse(&format!("{FAILURE}{more}"), &options);
+    let sweep = Sweep::parse(drill, &options);
     let sweep = sweep.unwrap_or_else(|bad| panic!("{bad}"));
     sweep.run(&Finished::default(), |_, _| Ok(())).unwrap()
 }
@@ -88,6 +92,28 @@ fn no_node_timeout_is_advised_without_a_rate_of_false_failovers() {
     }
     for (more, set) in [(PAUSES, TIMEOUTS), (stall, "config.hz=10,20")] {
         assert_says(&swept(more, set, &[GAP]), &["Take "], &["Not tested"]);
+    }
+}
+
+#[test]
+fn a_setting_that_makes_no_difference_is_not_changed() {
+    for values in ["no,yes", "yes,no"] {
+        let set = format!("config.cluster-allow-replica-migration={values} and config.hz=20");
+        assert_says(
+            &swept("", &set, &[GAP]),
+            &["keep yours", "CONFIG SET hz 20"],
+            &["SET cluster-allow"],
+        );
+        let known = swept_drill(
+            &format!("config.cluster-allow-replica-migration = 'yes'{FAILURE}"),
+            &set,
+            &[GAP],
+        );
+        assert_says(
+            &known,
+            &["Take cluster-allow-replica-migration yes,"],
+            &["keep yours"],
+        );
     }
 }
 

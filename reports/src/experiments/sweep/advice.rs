@@ -242,7 +242,7 @@ impl Sweep {
         candidates
     }
 
-    /// The current configuration wins a tie, because a change would bring nothing. Without totals, the first one wins.
+    /// The fewest changes win a tie, because more would bring nothing. Without totals, the first one wins.
     fn cheapest(&self, candidates: Vec<usize>) -> Option<usize> {
         // A high node-timeout has few failovers, because it waits for the end of long pauses.
         let candidates = self.not_beaten(candidates, Self::downtime);
@@ -254,10 +254,32 @@ impl Sweep {
         let best = *candidates
             .iter()
             .min_by(|one, other| minutes(one).total_cmp(&minutes(other)))?;
-        let is_as_good = |index: &usize| {
-            candidates.contains(index) && minutes(index) <= minutes(&best) * (1.0 + SAME_COSTS)
-        };
-        Some(self.data.current.filter(is_as_good).unwrap_or(best))
+        let as_good = candidates
+            .iter()
+            .filter(|index| minutes(index) <= minutes(&best) * (1.0 + SAME_COSTS));
+        as_good
+            .min_by(|one, other| {
+                self.changes(**one)
+                    .cmp(&self.changes(**other))
+                    .then(minutes(one).total_cmp(&minutes(other)))
+            })
+            .copied()
+    }
+
+    /// How many of its values are not known to be today's.
+    fn changes(&self, index: usize) -> usize {
+        let values = self.data.values_of(index).into_iter().enumerate();
+        values
+            .filter(|(axis, value)| self.todays_value(*axis) != Some(value))
+            .count()
+    }
+
+    pub(super) fn todays_value(&self, axis: usize) -> Option<&str> {
+        let current = self
+            .data
+            .current
+            .map(|index| self.data.values_of(index)[axis]);
+        current.or_else(|| Some(&self.data.axes[axis].own.as_ref()?.text))
     }
 
     /// The highest upper bound as a share of its limit, for a configuration that meets every objective.

@@ -161,7 +161,7 @@ impl Page<'_> {
             return self.met_with();
         }
         if let Some(chosen) = advice.chosen {
-            return format!("Take {}: {}.", self.words(chosen), self.why(chosen));
+            return format!("Take {}: {}.", self.chosen_words(chosen), self.why(chosen));
         }
         if let Some(preferred) = advice.preferred {
             let mut goals = data.all_goals().zip(&advice.judged[preferred]);
@@ -262,6 +262,34 @@ impl Page<'_> {
         others
     }
 
+    /// The chosen value of an axis. If today's is unknown, also those that do as well, so that nobody changes it for nothing.
+    fn chosen_values(&self, chosen: usize, axis: usize) -> Vec<&str> {
+        let data = &self.sweep.data;
+        let own = data.values_of(chosen);
+        let mut values = vec![own[axis]];
+        if self.sweep.todays_value(axis).is_none() {
+            for other in self.as_good_as(chosen) {
+                let mut others = data.values_of(other);
+                let value = std::mem::replace(&mut others[axis], own[axis]);
+                values.extend((others == own).then_some(value));
+            }
+        }
+        values
+    }
+
+    /// Such as `cluster-node-timeout 2000, hz 10 or 20`.
+    pub(super) fn chosen_words(&self, chosen: usize) -> String {
+        let axes = self.sweep.data.axes.iter().enumerate();
+        let words = axes.map(|(index, axis)| {
+            format!(
+                "{} {}",
+                axis.name(),
+                self.chosen_values(chosen, index).join(" or ")
+            )
+        });
+        words.collect::<Vec<_>>().join(", ")
+    }
+
     fn to_do(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
         if let Some(fault) = data.varied_fault().filter(|_| data.has_goals()) {
@@ -315,7 +343,12 @@ impl Page<'_> {
     fn change(&self, chosen: usize) -> String {
         let data = &self.sweep.data;
         let (mut commands, mut others) = (Vec::new(), Vec::new());
-        for (axis, value) in data.axes.iter().zip(data.values_of(chosen)) {
+        let mut sentences = Vec::new();
+        for (index, axis) in data.axes.iter().enumerate() {
+            let [value] = self.chosen_values(chosen, index)[..] else {
+                sentences.push(format!("None of these values of {} is shown to be better, so keep yours if it is among them.", axis.name()));
+                continue;
+            };
             let Some(name) = axis.path.strip_prefix("config.").filter(|it| can_set(it)) else {
                 others.push(format!("{} {value}", axis.path));
                 continue;
@@ -330,10 +363,12 @@ impl Page<'_> {
         let (commands, others) = (commands.join(", "), others.join(", "));
         let set = format!("On every node: {commands}, then CONFIG REWRITE");
         match (commands.is_empty(), others.is_empty()) {
-            (true, _) => format!("Change to {others}."),
-            (false, true) => set,
-            (false, false) => format!("This choice includes {others}. {set}"),
+            (true, true) => {}
+            (true, false) => sentences.push(format!("Change to {others}.")),
+            (false, true) => sentences.push(set),
+            (false, false) => sentences.push(format!("This choice includes {others}. {set}")),
         }
+        sentences.join(" ")
     }
 }
 
