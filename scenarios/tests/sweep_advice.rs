@@ -84,7 +84,10 @@ fn no_node_timeout_is_advised_without_a_rate_of_false_failovers() {
         let swept = swept(more, set, &[GAP]);
         assert_says(
             &swept,
-            &["Not tested: false-failovers."],
+            &[
+                "Not tested: false-failovers.",
+                "Every objective is met with",
+            ],
             &["Take ", "CONFIG SET"],
         );
         assert_eq!((swept.advice.chosen, swept.advice.preferred), (None, None));
@@ -115,6 +118,21 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
             &["keep yours"],
         );
     }
+}
+
+#[test]
+fn a_sweep_says_so_if_no_master_has_failed() {
+    let (set, said) = ("config.hz=10,20", ["which none did here"]);
+    assert_says(
+        &swept_drill(&FAILURE.replace("m1", "r1"), set, &[GAP]),
+        &said,
+        &["unknown time"],
+    );
+    assert_says(
+        &swept_drill(&FAILURE.replace("'5s'", "'100ms'"), set, &[GAP]),
+        &[],
+        &said,
+    );
 }
 
 #[test]

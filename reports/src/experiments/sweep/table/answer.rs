@@ -155,7 +155,13 @@ impl Page<'_> {
                 Some(Judgement::Missed) => "Every configuration misses an objective. ",
                 _ => "",
             };
-            return format!("{missed}Not tested: {}.{nothing}", names.join(", "));
+            let met = match advice.best() {
+                Some(Judgement::Met) => {
+                    format!(" Without that, no value is advised. {}", self.met_with())
+                }
+                _ => String::new(),
+            };
+            return format!("{missed}Not tested: {}.{nothing}{met}", names.join(", "));
         }
         if data.varied_fault().is_some() && advice.best() != Some(Judgement::Missed) {
             return self.met_with();
@@ -187,7 +193,7 @@ impl Page<'_> {
         format!("Do not lower cluster-node-timeout yet. {why}")
     }
 
-    /// What a sweep over a fault has found.
+    /// What a sweep has found that advises no value.
     fn met_with(&self) -> String {
         const MOST_NAMED: usize = 6;
         let met = self.sweep.judged(Judgement::Met);

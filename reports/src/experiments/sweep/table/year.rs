@@ -25,6 +25,12 @@ impl Page<'_> {
         };
         let pauses = sweep.pauses(advised).filter(|it| it.high != Some(0.0));
         let minutes = |it: Total| format!("{with}for {} minutes per year", words(it));
+        let mut runs = sweep.data.configurations[advised].runs.iter();
+        let is_calm = runs.all(|run| {
+            run.measures
+                .as_ref()
+                .is_some_and(|run| run.outages.is_empty() && run.failovers.is_empty())
+        });
         let own = match (sweep.total(advised), pauses) {
             (Some(failovers), Some(pauses)) if pauses.estimate > 0.0 => format!(
                 "{}: {} in failovers, and {} in pauses without one",
@@ -39,6 +45,9 @@ impl Page<'_> {
             (Some(failovers), None) => format!("{} in failovers", minutes(failovers)),
             (None, Some(pauses)) if pauses.estimate > 0.0 => {
                 format!("{} in pauses without a failover", minutes(pauses))
+            }
+            (None, _) if is_calm => {
+                return "if a master fails, which none did here".to_owned();
             }
             (None, _) => return "for an unknown time".to_owned(),
         };
