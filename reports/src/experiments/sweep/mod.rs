@@ -217,7 +217,8 @@ impl Configuration {
         self.runs
             .iter()
             .filter(|run| {
-                run.issues().into_iter().any(is_dead_end) || run.weather_runs.iter().any(stays_down)
+                run.issues().into_iter().any(is_dead_end)
+                    || weather_runs::all_of(run).any(stays_down)
             })
             .map(|run| run.seed)
             .collect()

@@ -14,10 +14,7 @@ pub(super) fn failures(run: &RunSummary) -> Vec<String> {
         // Results up to 0.5 have only whole messages, with the output of the program below their first line.
         failures.extend(&run.client_errors);
     }
-    let valid = run
-        .weather_runs
-        .iter()
-        .filter(|run| run.verdict == Verdict::Valid);
+    let valid = super::weather_runs::all_of(run).filter(|run| run.verdict == Verdict::Valid);
     failures.extend(valid.filter_map(|run| run.problem.as_ref()));
     let lines = failures
         .into_iter()

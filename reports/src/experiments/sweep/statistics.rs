@@ -133,7 +133,7 @@ impl Statistics {
         let measures = measures_of(runs);
         let independence = Independence::of(recorded_ms, &measures);
         let verdicts = runs.iter().flat_map(|run| {
-            let of_weather = run.weather_runs.iter().map(|it| it.verdict);
+            let of_weather = weather_runs::all_of(run).map(|it| it.verdict);
             of_weather.chain([run.verdict])
         });
         let count = |verdict: Verdict| verdicts.clone().filter(|it| *it == verdict).count();
@@ -181,7 +181,7 @@ impl Statistics {
     /// Counts the weather runs that could not take a measure. A rate that follows from lower bounds has no upper end.
     pub(super) fn with_lower_bounds(mut self, runs: &[RunSummary]) -> Self {
         for (measure, statistics) in &mut self.measures {
-            let of_weather = runs.iter().flat_map(|run| &run.weather_runs);
+            let of_weather = runs.iter().flat_map(weather_runs::all_of);
             statistics.lower_bounds += of_weather
                 .filter(|it| it.lower_bounds.contains(measure))
                 .count();

@@ -199,6 +199,13 @@ pub(super) fn after_drift(run: &RunSummary) -> Option<&[WeatherRun]> {
         .as_deref()
 }
 
+/// With both placements.
+pub(super) fn all_of(run: &RunSummary) -> impl Iterator<Item = &WeatherRun> + Clone {
+    run.weather_runs
+        .iter()
+        .chain(after_drift(run).unwrap_or_default())
+}
+
 /// With the placement of the drill, and after the masters have drifted.
 pub(super) type Rates = [PerDay; 2];
 
@@ -218,6 +225,10 @@ fn of_weather(
             &seeds.into_iter().map(draws).collect::<Vec<_>>(),
         ))
     };
+    let first = rate(by_seed(runs));
+    if runs.iter().all(|run| after_drift(run).is_none()) {
+        return [first; 2];
+    }
     let counts = samples_weather(runs);
     let seeds = runs.iter().filter(|run| counts(run));
     let later = rate(
@@ -225,7 +236,7 @@ fn of_weather(
             .map(|run| after_drift(run).unwrap_or(&run.weather_runs))
             .collect(),
     );
-    [rate(by_seed(runs)), later]
+    [first, later]
 }
 
 /// The first estimate, with an interval for both.

@@ -145,6 +145,11 @@ fn only(wanted: &[Wanted], finished: &Finished) -> Vec<RunSummary> {
     let runs = wanted.iter().filter_map(|wanted| {
         let mut run = finished.get(&(wanted.configuration, wanted.seed))?.clone();
         run.weather_runs.retain(|_| wanted.with_weather);
+        if let Some(measures) = &mut run.measures {
+            measures
+                .weather_after_drift_mut()
+                .take_if(|_| !wanted.with_weather);
+        }
         Some(run)
     });
     runs.collect()

@@ -724,10 +724,7 @@ impl<'a> Page<'a> {
 
 /// What was wrong in the runs that count harm by the weather.
 fn problems(run: &RunSummary, wanted: Verdict) -> impl Iterator<Item = String> {
-    let runs = run
-        .weather_runs
-        .iter()
-        .filter(move |it| it.verdict == wanted);
+    let runs = super::weather_runs::all_of(run).filter(move |it| it.verdict == wanted);
     runs.filter_map(|it| it.problem.clone())
 }
 

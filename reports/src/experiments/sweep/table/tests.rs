@@ -388,3 +388,16 @@ fn a_difference_of_few_runs_has_no_interval() {
     data.configurations[0].runs.truncate(5);
     assert_says(data, &words, &[]);
 }
+
+#[test]
+fn an_invariant_that_breaks_only_after_a_drift_counts() {
+    let mut data = lenient(&[FAST, SLOW]);
+    assert_says(data.clone(), &[], &["An invariant broke"]);
+    let broken = WeatherRun {
+        verdict: Verdict::Invalid,
+        ..WeatherRun::new(WeatherRunKind::Long, 1.0)
+    };
+    let measures = data.configurations[0].runs[0].measures.as_mut().unwrap();
+    *measures.weather_after_drift_mut() = Some(vec![broken]);
+    assert_says(data, &["An invariant broke"], &[]);
+}
