@@ -19,6 +19,7 @@ const FAULTS_PER_PLACE: usize = 10;
 const BREAKING_POINT: f64 = 1.3;
 
 /// A fault at one place.
+#[derive(Clone, Debug)]
 struct Hazard {
     source: usize,
     per_year: f64,
@@ -28,36 +29,53 @@ struct Hazard {
     stops: bool,
 }
 
-/// The scenario at a random time of its first year. `None` if the weather threatens its masters just as at the start.
+/// How the weather of a scenario moves its masters.
 #[doc(hidden)]
-#[must_use]
-pub fn drifted(scenario: &Scenario, sources: &[Source], seed: u64) -> Option<Scenario> {
-    let hazards = Hazard::all(scenario, sources);
-    let mut stream = Streams::new(seed).stream(Purpose::ExtraFault, 2);
-    let mut later = scenario.clone();
-    let per_year: f64 = hazards.iter().map(|hazard| hazard.per_year).sum();
-    let faults = (per_year * stream.unit() + stream.unit()) as usize;
-    for _ in 0..faults.min(FAULTS_PER_PLACE * hazards.len()) {
-        let mut left = stream.unit() * per_year;
-        let hazard = hazards.iter().find(|hazard| {
-            left -= hazard.per_year;
-            left <= 0.0
-        })?;
-        for replicas in hazard.successors(&later) {
-            promote(
-                &mut later.cluster,
-                replicas[stream.below(replicas.len() as u64) as usize],
-            );
+#[derive(Clone, Debug)]
+pub struct Drift {
+    hazards: Vec<Hazard>,
+    sources: usize,
+}
+
+impl Drift {
+    #[must_use]
+    pub fn of(scenario: &Scenario, sources: &[Source]) -> Self {
+        Self {
+            hazards: Hazard::all(scenario, sources),
+            sources: sources.len(),
         }
     }
-    let threatened = |scenario| {
-        let mut masters = vec![0; sources.len()];
-        for hazard in &hazards {
-            masters[hazard.source] += hazard.successors(scenario).len();
+
+    /// The scenario at a random time of its first year. `None` if the weather threatens its masters just as at the start.
+    #[must_use]
+    pub fn draw(&self, scenario: &Scenario, seed: u64) -> Option<Scenario> {
+        let hazards = &self.hazards;
+        let mut stream = Streams::new(seed).stream(Purpose::ExtraFault, 2);
+        let mut later = scenario.clone();
+        let per_year: f64 = hazards.iter().map(|hazard| hazard.per_year).sum();
+        let faults = (per_year * stream.unit() + stream.unit()) as usize;
+        for _ in 0..faults.min(FAULTS_PER_PLACE * hazards.len()) {
+            let mut left = stream.unit() * per_year;
+            let hazard = hazards.iter().find(|hazard| {
+                left -= hazard.per_year;
+                left <= 0.0
+            })?;
+            for replicas in hazard.successors(&later) {
+                promote(
+                    &mut later.cluster,
+                    replicas[stream.below(replicas.len() as u64) as usize],
+                );
+            }
         }
-        masters
-    };
-    (threatened(&later) != threatened(scenario)).then_some(later)
+        let threatened = |scenario| {
+            let mut masters = vec![0; self.sources];
+            for hazard in hazards {
+                masters[hazard.source] += hazard.successors(scenario).len();
+            }
+            masters
+        };
+        (threatened(&later) != threatened(scenario)).then_some(later)
+    }
 }
 
 impl Hazard {

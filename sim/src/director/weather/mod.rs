@@ -21,7 +21,7 @@ use litemap::LiteMap;
 pub use chance::{Chosen, Source};
 pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, draw};
 #[doc(hidden)]
-pub use drift::drifted;
+pub use drift::Drift;
 pub use extra::{blocked_us, can_isolate, silence_us};
 
 use super::{Begun, Director, Due, Ending, Stage};

@@ -17,6 +17,7 @@ mod groups;
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
+use std::sync::OnceLock;
 
 use redrill_reports::measures::Measures;
 use redrill_reports::sweep::{WeatherRun, WeatherRunKind};
@@ -26,7 +27,7 @@ use redrill_sim::rng::{Purpose, Streams};
 use redrill_sim::scenario::{Measure, Scenario, Step, StepAction, Trigger};
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::{
-    self, Chosen, Extra, Replay, Source, WeatherFault, WeatherKind, can_isolate, silence_us,
+    self, Chosen, Drift, Extra, Replay, Source, WeatherFault, WeatherKind, can_isolate, silence_us,
 };
 use redrill_sim::{RunError, WorldKind, run};
 
@@ -56,8 +57,8 @@ const SETTLES_WITHOUT_ELECTION_US: u64 = 2_000_000;
 /// What a configuration can suffer from the weather.
 #[derive(Clone, Debug)]
 pub(super) struct Risks {
-    /// As the drill has them.
-    written: Vec<Source>,
+    /// Only the risks of the first placement need it.
+    drift: OnceLock<Drift>,
     /// Divided by the roles of their hosts.
     sources: Vec<Source>,
     groups: Vec<Group>,
@@ -82,7 +83,7 @@ impl Risks {
             .collect();
         Self {
             groups: Group::all(scenario, &sources),
-            written,
+            drift: OnceLock::new(),
             sources,
             window_us: usual_us.saturating_mul(3).clamp(WINDOW_US.0, WINDOW_US.1),
         }
@@ -150,15 +151,18 @@ impl Risks {
         Ok(runs)
     }
 
-    /// The same after the masters have [drifted](weather::drifted). `None` if that changes nothing.
+    /// The same after the masters have [drifted](Drift). `None` if that changes nothing.
     pub(super) fn run_after_drift(
         &self,
         scenario: &Scenario,
         seed: u64,
         world: WorldKind,
     ) -> Result<Option<Vec<WeatherRun>>, RunError> {
-        let later = weather::drifted(scenario, &self.written, seed);
-        later
+        let drift = self
+            .drift
+            .get_or_init(|| Drift::of(scenario, &Source::all(scenario)));
+        drift
+            .draw(scenario, seed)
             .map(|later| Self::of(&later).run(&later, seed, world))
             .transpose()
     }
