@@ -45,9 +45,29 @@ pub struct Needs {
 /// A pause that follows from the drill.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct KnownPause {
-    /// The subject of a sentence.
-    pub what: String,
+    pub what: PauseSource,
     pub ms: f64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum PauseSource {
+    Weather,
+    Fork,
+}
+
+/// A fault of the drill that can get a healthy master replaced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Ignored {
+    PausesOfReplicas,
+    UnboundedPauses,
+    BadLinks,
+    ZoneOutages,
+    RepeatedFaults,
+    Steps,
 }
 
 /// What was tuned, and the runs.
@@ -73,7 +93,7 @@ pub struct TuningData {
     pub known_pause: Option<KnownPause>,
     /// The faults of the drill that the runs leave out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub ignored: Vec<String>,
+    pub ignored: Vec<Ignored>,
     #[serde(flatten)]
     pub trials: Trials,
 }

@@ -191,17 +191,17 @@ fn a_run_that_measured_nothing_makes_its_figure_unknown_and_the_advice_undecided
 #[test]
 fn the_pauses_of_a_drill_are_named_only_if_it_has_some() {
     let said = [
-        "A fork stops a master for 3 s",
+        "BGSAVE, stops a master for 3 s",
         "ignore the drill's bad links",
     ];
     let known_pause = Some(KnownPause {
-        what: "A fork".to_owned(),
+        what: PauseSource::Fork,
         ms: 3000.0,
     });
     assert_says(
         TuningData {
             known_pause,
-            ignored: vec!["bad links".to_owned()],
+            ignored: vec![Ignored::BadLinks],
             ..usual()
         },
         DrillOutcome::Pass,

@@ -1,6 +1,6 @@
 //! A tuning in words: the range that fits, a table, and what the figures mean.
 
-use super::{Experiment, Row, Spread, Tuning, rare_runs};
+use super::{Experiment, Ignored, PauseSource, Row, Spread, Tuning, rare_runs};
 use crate::experiments::brief::{Block, Brief, share_below, troubles};
 use crate::experiments::trials::{Exception, Trial, unseen_share};
 use crate::results::summary::DrillOutcome;
@@ -168,12 +168,29 @@ impl Tuning {
     }
 
     fn of_drill(&self) -> Vec<Block> {
-        let used = self.data.known_pause.iter().map(|pause| format!("{} stops a master for {}, so that is the pause to tolerate. If your hosts pause for longer, say so with --pause.", pause.what, bound(pause.ms, Unit::Time)));
-        let ignored = &self.data.ignored;
+        let used = self.data.known_pause.iter().map(|pause| {
+            let what = match pause.what {
+                PauseSource::Weather => "The longest pause of the weather",
+                PauseSource::Fork => "A fork of its data, as for BGSAVE,",
+            };
+            format!(
+                "{what} stops a master for {}, so that is the pause to tolerate. If your hosts pause for longer, say so with --pause.",
+                bound(pause.ms, Unit::Time)
+            )
+        });
+        let ignored = self.data.ignored.iter().map(|fault| match fault {
+            Ignored::PausesOfReplicas => "pauses of replicas",
+            Ignored::UnboundedPauses => "pauses without a longest length",
+            Ignored::BadLinks => "bad links",
+            Ignored::ZoneOutages => "outages of zones",
+            Ignored::RepeatedFaults => "repeated faults",
+            Ignored::Steps => "steps that stall or cut off nodes",
+        });
+        let ignored: Vec<_> = ignored.collect();
         let ignored = (!ignored.is_empty()).then(|| {
             format!(
                 "These runs ignore the drill's {}. `redrill sweep` includes them.",
-                list(ignored)
+                list(&ignored)
             )
         });
         used.chain(ignored).map(Block::sentence).collect()

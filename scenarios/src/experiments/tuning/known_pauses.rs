@@ -1,6 +1,6 @@
 //! The pauses that a drill knows of. A node-timeout must tolerate them too, whatever `--pause` says.
 
-use redrill_reports::tuning::KnownPause;
+use redrill_reports::tuning::{Ignored, KnownPause, PauseSource};
 use redrill_sim::scenario::{Latency, Scenario, Selector};
 use redrill_sim::weather::{PauseCause, blocked_us};
 
@@ -16,24 +16,21 @@ pub(super) fn longest(scenario: &Scenario) -> Option<KnownPause> {
         .recorded_pauses
         .iter()
         .map(|pause| (pause.cause, pause.lasts_us));
-    let all = drawn.chain(recorded).map(|(cause, us)| {
-        (
-            "The longest pause of the weather",
-            stalled_us(scenario, cause, us),
-        )
-    });
+    let all = drawn
+        .chain(recorded)
+        .map(|(cause, us)| (PauseSource::Weather, stalled_us(scenario, cause, us)));
     let fork_us = scenario.config.data_speed.fork_time_us(scenario.cold_bytes);
     let (what, us) = all
-        .chain([("A fork of its data, as for BGSAVE,", fork_us)])
+        .chain([(PauseSource::Fork, fork_us)])
         .max_by_key(|(_, us)| *us)?;
     (us > 0).then(|| KnownPause {
-        what: what.to_owned(),
+        what,
         ms: us.div_ceil(1000) as f64,
     })
 }
 
 /// What else in the drill can get a healthy master replaced.
-pub(super) fn ignored(scenario: &Scenario) -> Vec<String> {
+pub(super) fn ignored(scenario: &Scenario) -> Vec<Ignored> {
     let weather = &scenario.weather;
     let all = [
         (
@@ -41,32 +38,32 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<String> {
                 .pauses
                 .iter()
                 .any(|pause| pause.target == Selector::Replicas),
-            "pauses of replicas",
+            Ignored::PausesOfReplicas,
         ),
         (
             weather
                 .pauses
                 .iter()
                 .any(|pause| limit_us(pause.lasts).is_none()),
-            "pauses without a longest length",
+            Ignored::UnboundedPauses,
         ),
         (
             !weather.spells.is_empty() || !weather.recorded_links.is_empty(),
-            "bad links",
+            Ignored::BadLinks,
         ),
-        (!weather.zone_outages.is_empty(), "outages of zones"),
-        (!weather.faults.is_empty(), "repeated faults"),
+        (!weather.zone_outages.is_empty(), Ignored::ZoneOutages),
+        (!weather.faults.is_empty(), Ignored::RepeatedFaults),
         (
             scenario
                 .steps
                 .iter()
                 .any(|step| step.action.effect().is_absence()),
-            "steps that stall or cut off nodes",
+            Ignored::Steps,
         ),
     ];
     all.into_iter()
         .filter(|(is_there, _)| *is_there)
-        .map(|(_, words)| words.to_owned())
+        .map(|(_, fault)| fault)
         .collect()
 }
 

@@ -12,7 +12,7 @@ use redrill_reports::diagnostics::RealNames;
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::{
-    Experiment, KnownPause, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
+    Experiment, Ignored, KnownPause, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
 };
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
@@ -58,7 +58,7 @@ pub struct TuningOptions {
 pub struct Tuner {
     drills: Drills,
     known_pause: Option<KnownPause>,
-    ignored: Vec<String>,
+    ignored: Vec<Ignored>,
     needs: Needs,
     cluster: Option<String>,
     current_ms: Option<u64>,
