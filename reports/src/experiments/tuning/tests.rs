@@ -94,9 +94,14 @@ fn a_current_value_that_fits_stays() {
     assert_says(
         data,
         DrillOutcome::Pass,
-        &["6000 fits. Change nothing"],
+        &["6000 fits. Change nothing", "no margin"],
         &["Take", "CONFIG SET"],
     );
+    let inside = TuningData {
+        current_ms: Some(4000),
+        ..usual()
+    };
+    assert_says(inside, DrillOutcome::Pass, &["4000 fits"], &["no margin"]);
 }
 
 #[test]

@@ -246,8 +246,14 @@ impl Tuning {
                 faults.join(", and ")
             ));
         }
+        let is_at_end = [self.lowest_ms, self.highest_ms].contains(&Some(current));
+        let margin = if is_at_end {
+            " It is at the end of the range, so it has no margin."
+        } else {
+            ""
+        };
         (self.recommended_ms == Some(current))
-            .then(|| format!("Today's {current} fits. Change nothing."))
+            .then(|| format!("Today's {current} fits. Change nothing.{margin}"))
     }
 
     fn meets(&self, experiment: Experiment, timeout_ms: u64) -> Option<bool> {
