@@ -108,10 +108,20 @@ impl Question {
             "",
             &format!("tune q.toml --pause {pause_ms}ms --seeds {RUNS}"),
         );
+        self.check_pause(&answer, pause_ms);
+    }
+
+    fn check_pause(&mut self, answer: &Value, pause_ms: u64) {
         let lowest = answer["lowest_ms"].as_u64().unwrap();
         for timeout_ms in self.values_in(lowest, lowest.max(pause_ms * 5 / 4)) {
             self.check(&absence("stall", timeout_ms, pause_ms), has_failover);
         }
+    }
+
+    /// The drill knows of a pause, and `--pause` names a shorter one.
+    fn tune_for_known_pause(&mut self, known: &str, pause_ms: u64) {
+        let answer = self.ask(known, &format!("tune q.toml --pause 200ms --seeds {RUNS}"));
+        self.check_pause(&answer, pause_ms);
     }
 
     fn tune_for_both(&mut self, pause_ms: u64, resume_ms: u64) {
@@ -170,6 +180,9 @@ impl Question {
         let factor = dice.pick(&[2, 3, 4]);
         let mut question = Self::about(&cluster, dice);
         match seed % 4 {
+            // A fork takes 30 ms for each GiB.
+            0 if seed % 16 == 4 => question.tune_for_known_pause(&format!("data.size = '{}MiB'", ms * 1024 / 30), ms),
+            0 if seed % 16 == 8 => question.tune_for_known_pause(&format!("weather.pause = [{{ on = 'all', rate = '1/day', cause = 'swap', length = '{ms}ms' }}]"), ms),
             0 => question.tune_for_pause(ms),
             1 => question.tune_for_both(ms, factor * ms + 2000),
             2 => question.find(
