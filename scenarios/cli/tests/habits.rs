@@ -252,6 +252,21 @@ fn the_same_limits_work_in_each_command() {
 }
 
 #[test]
+fn the_command_of_a_run_that_fails_in_a_search_fails_too() {
+    let folder = Folder::new();
+    let printed = folder.run("sweep mine.toml --find config.cluster-node-timeout=500..600 --expect failovers==0 --seeds 1").out;
+    let command = printed
+        .lines()
+        .find_map(|line| line.trim().strip_prefix("redrill "))
+        .expect(&printed);
+    assert_eq!(
+        folder.run(&command.replace('\'', "")).code,
+        100,
+        "{printed}"
+    );
+}
+
+#[test]
 fn a_sweep_without_limits_fits_on_a_screen() {
     let printed = Folder::new().run(use_of("sweep").unwrap()).out;
     assert!((10..=42).contains(&printed.lines().count()), "{printed}");

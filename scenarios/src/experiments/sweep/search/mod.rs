@@ -323,7 +323,7 @@ impl Search {
             drill: self.file.shown.clone(),
             world: (!is_default).then(|| self.world.name().to_owned()),
             set,
-            further: self.servers.arguments().to_vec(),
+            further: [self.servers.arguments(), &self.limits.arguments()].concat(),
             test: None,
         }
     }

@@ -54,6 +54,15 @@ impl Limits {
             .collect()
     }
 
+    /// What `redrill run` needs to check these limits, beside those of the drill.
+    pub(super) fn arguments(&self) -> Vec<String> {
+        let Self::Given(limits) = self else {
+            return Vec::new();
+        };
+        let texts: Vec<_> = limits.iter().map(|limit| limit.text.as_str()).collect();
+        vec!["--expect".to_owned(), texts.join(", ")]
+    }
+
     /// What users may not expect of these limits.
     pub(super) fn notes(&self, scenario: &Scenario) -> Vec<String> {
         let all = self.limits(scenario);
@@ -157,7 +166,8 @@ fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, Inval
     })
 }
 
-/// A fault that is too short for a failover has no failover time, and so stays below any limit. Gaps are judged as in any run.
+/// A search passes through outages that are too short for a failover. Unlike in a drill, they meet any limit for its time.
+/// Gaps are judged as in any run.
 fn had_no_occasion(
     limit: &Expectation<AnyMeasure>,
     result: &EvaluatedExpectation<AnyMeasure>,
