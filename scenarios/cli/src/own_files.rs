@@ -72,6 +72,10 @@ fn give_up(path: &Path, hash: &str) -> io::Result<()> {
 }
 
 fn is_of_old_release(path: &Path) -> bool {
+    // Users also save our JSON themselves, beside a report of their own.
+    let lacks_its_sign = SIGNS
+        .iter()
+        .any(|(name, words)| path.ends_with(name) && !has_near_start(path, words));
     path.ancestors().skip(1).take(DEPTH).any(|folder| {
         let has_sign = |(name, words): &(&str, &str)| {
             let file = folder.join(name);
@@ -80,9 +84,10 @@ fn is_of_old_release(path: &Path) -> bool {
             } else {
                 file
             };
-            old.is_file() && start(&old).is_ok_and(|text| text.contains(words))
+            has_near_start(&old, words)
         };
-        DEFAULT_FOLDERS.iter().any(|name| folder.ends_with(name)) || SIGNS.iter().any(has_sign)
+        DEFAULT_FOLDERS.iter().any(|name| folder.ends_with(name))
+            || !lacks_its_sign && SIGNS.iter().any(has_sign)
     })
 }
 
@@ -98,6 +103,10 @@ fn hidden(path: &Path, ending: &str) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(ending);
     path.with_file_name(HIDDEN).join(name)
+}
+
+fn has_near_start(path: &Path, words: &str) -> bool {
+    path.is_file() && start(path).is_ok_and(|text| text.contains(words))
 }
 
 fn start(path: &Path) -> io::Result<String> {

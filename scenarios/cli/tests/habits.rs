@@ -281,6 +281,17 @@ fn no_command_replaces_or_removes_a_file_of_the_user() {
         let mut files = first.files(Path::new("out"));
         // A foreign journal would end the command before it writes anything.
         files.retain(|file| !file.ends_with("runs.ndjson"));
+        // A command stops at the first foreign file. That the others have a hash shows that they pass the same guard.
+        for file in &files {
+            let hash = file.with_file_name(format!(
+                ".redrill/{}.hash",
+                file.file_name().unwrap().display()
+            ));
+            assert!(
+                first.0.path().join(hash).exists(),
+                "redrill {command}: {file:?}"
+            );
+        }
         files.extend(["out/plan.sh", "out/repair-1.sh"].map(PathBuf::from));
         files.iter().for_each(|file| second.write(file, "mine"));
         second.run(&command);
@@ -288,6 +299,18 @@ fn no_command_replaces_or_removes_a_file_of_the_user() {
             assert_eq!(second.read(&file), "mine", "redrill {command}: {file:?}");
         }
     }
+}
+
+#[test]
+fn a_saved_summary_does_not_make_the_report_beside_it_ours() {
+    let folder = Folder::new();
+    folder.write(
+        "summary.json",
+        &folder.run("run mine.toml --format json").out,
+    );
+    folder.write("report.html", "mine");
+    assert_eq!(folder.run("run mine.toml --out .").code, 2);
+    assert_eq!(folder.read("report.html"), "mine");
 }
 
 #[test]
