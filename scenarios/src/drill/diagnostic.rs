@@ -357,7 +357,7 @@ impl InvalidDrill {
         } else if is_about(&["UnknownIssuer", "UnsupportedCertVersion", "NotValidForName"]) {
             "use --cacert with the certificate of the authority that signed that of the server"
         } else {
-            "check the address, and whether the server needs --tls"
+            "check the address, and whether the server needs --tls. If it is down, ask another node"
         };
         Self::one(Diagnostic::without_position(
             format!("{address}: {why}"),

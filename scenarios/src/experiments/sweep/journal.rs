@@ -58,7 +58,7 @@ pub enum JournalError {
         "{} is damaged in line {line}: {error}. {}",
         path.display(),
         match line {
-            1 => "Choose another --out, or remove the file to start again",
+            1 => "It may not be a file of redrill. Choose another --out, or move the file to start again",
             _ => "Remove this line to make its run again, or choose another --out",
         }
     )]

@@ -74,7 +74,7 @@ impl Drills {
         let masters = layout.masters();
         if let Some(down) = masters.iter().find(|master| !layout.runs(**master)) {
             return Err(format!(
-                "master {} is down, so the cluster cannot be tuned. `redrill check` says how to repair it",
+                "master {} is down, so the cluster cannot be tuned. Give it to `redrill check`, which says how to repair it",
                 layout.real_names.of(layout.name(*down))
             ));
         }
