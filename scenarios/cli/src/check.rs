@@ -83,7 +83,7 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
         match checked {
             Ok(_) if arguments.format != Format::Human => {}
             Ok(None) => {}
-            Ok(Some(screen)) => {
+            Ok(Some(Checked { screen, .. })) => {
                 output::result(if index > 0 { "\n" } else { "" });
                 arguments.view.print(&screen);
             }
@@ -97,11 +97,17 @@ pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
     )))
 }
 
-fn json(checked: &Result<Option<Screen>, Exit>) -> Value {
-    let screen = checked.as_ref().ok().and_then(Option::as_ref);
+struct Checked {
+    screen: Screen,
+    failures: Vec<Value>,
+}
+
+fn json(checked: &Result<Option<Checked>, Exit>) -> Value {
+    let found = checked.as_ref().ok().and_then(Option::as_ref);
     json!({
         "can_run": checked.is_ok(),
-        "diagnostics": screen.map(|screen| screen.answer.diagnostics()),
+        "diagnostics": found.map(|found| found.screen.answer.diagnostics()),
+        "failures": found.map(|found| &found.failures).filter(|tried| !tried.is_empty()),
         "messages": output::take_messages(),
     })
 }
@@ -168,7 +174,7 @@ fn check_one(
     changes: &[String],
     servers: &RealServers,
     imported: Option<&Imported>,
-) -> Result<Option<Screen>, Exit> {
+) -> Result<Option<Checked>, Exit> {
     let drill = Drill::from_file_on(path, changes, servers.clone())?;
     output::warnings(drill.warnings());
     if imported.is_none() {
@@ -184,7 +190,15 @@ fn check_one(
         return Ok(None);
     }
     let survival = drill.examine(&arguments.host).or_exit(Exit::Usage)?;
-    Ok((!arguments.quiet).then(|| screen(&drill, survival, imported)))
+    let failures = survival
+        .failures
+        .iter()
+        .map(|(name, stop)| json!({"name": name, "stop": stop}))
+        .collect();
+    Ok((!arguments.quiet).then(|| Checked {
+        screen: screen(&drill, survival, imported),
+        failures,
+    }))
 }
 
 /// A drill is described in full. The drill for a list of nodes is ours, and only a detail.

@@ -147,6 +147,13 @@ fn each_result_is_also_json() {
 }
 
 #[test]
+fn the_json_of_a_check_has_its_table() {
+    let json = Folder::new().json("check mine.toml nodes.txt");
+    let stop = |index: usize| &json["checked"][index]["failures"][0]["stop"]["kind"];
+    assert_eq!([stop(0), stop(1)], ["ends", "until-it-returns"], "{json}");
+}
+
+#[test]
 fn a_cluster_that_does_not_answer_still_gives_json_and_gauges() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();

@@ -32,6 +32,8 @@ const TITLE: &str = "What the cluster survives";
 /// What `redrill check` says about a cluster.
 pub struct Survival {
     pub table: Section,
+    /// The rows of the table: what fails, and how long slots are down.
+    pub failures: Vec<(String, Stop)>,
     pub diagnostics: Vec<Diagnostic>,
     /// Whether the failures have run.
     pub is_tried: bool,
@@ -55,6 +57,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
         );
         return Ok(Survival {
             table: Section::of_sentences(TITLE, [why]),
+            failures: Vec::new(),
             diagnostics: diagnostics(layout, &expected(layout, &failures(layout))),
             is_tried: false,
             real_names: layout.real_names.clone(),
@@ -73,6 +76,16 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
     );
     Ok(Survival {
         table: Section::new(title, [Block::Lines(table(layout, &failures, &trials))]),
+        failures: failures
+            .iter()
+            .zip(&harms)
+            .map(|(failure, harm)| {
+                (
+                    layout.real_names.prose(&label(layout, failure)),
+                    harm.effect.stop,
+                )
+            })
+            .collect(),
         diagnostics: diagnostics(layout, &harms),
         is_tried: true,
         real_names: layout.real_names.clone(),
