@@ -164,12 +164,13 @@ impl<'t> Log<'t> {
 
     /// The first time in a span that a probe stopped a node, or that it ended itself or lost its files. No step says that.
     pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<StoryEvent> {
-        let twists = self
+        let before = self
             .twists
+            .partition_point(|index| self.record(*index).at_us < span.from_us);
+        let twists = self.twists[before..]
             .iter()
             .map(|index| (*index, self.record(*index)));
-        let mut during =
-            twists.filter(|(_, record)| (span.from_us..span.to_us).contains(&record.at_us));
+        let mut during = twists.take_while(|(_, record)| record.at_us < span.to_us);
         during.find_map(|(index, record)| {
             let predicate = if matches!(record.event, Event::DiskErased { node } if node == master)
             {
