@@ -11,4 +11,5 @@ pub mod program;
 pub(crate) mod real;
 pub mod run;
 pub(crate) mod run_folder;
+mod threads;
 pub(crate) mod turmoil;

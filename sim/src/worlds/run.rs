@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
-use rayon::prelude::*;
-
+pub use super::threads::in_parallel;
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
@@ -15,7 +14,7 @@ use crate::log::trace::{
     VERSION_WITHOUT_PROGRAMS,
 };
 use crate::log::trace_io::TraceHash;
-use crate::scenario::limits::{CLIENTS, THREADS};
+use crate::scenario::limits::CLIENTS;
 use crate::scenario::weather::Weather;
 use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
@@ -314,38 +313,6 @@ pub fn run_seeds<T: Send>(
     in_parallel(seeds.len(), jobs, |index| {
         let seed = seeds[index];
         each(seed, run(scenario, seed, world))
-    })
-}
-
-/// Calls `work` on `jobs` threads, or as many as are useful, with every index below `count`, in ascending order. The
-/// return values have the order of the indexes.
-///
-/// # Errors
-/// [`RunError::Threads`] if the threads cannot be started.
-pub fn in_parallel<T: Send>(
-    count: usize,
-    jobs: usize,
-    work: impl Fn(usize) -> T + Sync,
-) -> Result<Vec<T>, RunError> {
-    let useful = count.min(THREADS.most as usize);
-    let threads = rayon::ThreadPoolBuilder::new()
-        .num_threads(jobs.min(useful).max(1))
-        .build()
-        .map_err(|error| RunError::Threads(format!("cannot start threads: {error}")))?;
-    // Threads take one index at a time, because some runs take much longer than others.
-    let indexes = || (0..count).into_par_iter().with_max_len(1);
-    let all = || threads.install(|| indexes().map(&work).collect());
-    if rayon::current_thread_index().is_none() {
-        return Ok(all());
-    }
-    // While a thread of another pool waits for ours, it takes further jobs of its own, until its stack overflows.
-    std::thread::scope(|scope| {
-        let waiting = std::thread::Builder::new().spawn_scoped(scope, all);
-        let waiting =
-            waiting.map_err(|error| RunError::Threads(format!("cannot start threads: {error}")))?;
-        Ok(waiting
-            .join()
-            .unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
     })
 }
 
