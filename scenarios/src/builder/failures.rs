@@ -187,7 +187,7 @@ impl Drill {
         std::fs::write(folder.join(DRILL_FILE), drill).ok()?;
         if self.used_world() != WorldKind::Event {
             let log = std::fs::File::create(folder.join(LOG_FILE)).ok()?;
-            trace_io::write(kept.trace.as_ref()?, BufWriter::new(log)).ok()?;
+            trace_io::write(kept.trace.as_ref()?, BufWriter::new(&log)).ok()?;
         }
         let path = folder.join("report.html");
         std::fs::write(&path, report).ok().map(|()| path)
