@@ -24,6 +24,8 @@
 
 use std::collections::BTreeMap;
 
+use rustc_hash::FxHashMap;
+
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
 use crate::freshness::Freshness;
@@ -59,9 +61,9 @@ pub struct Cluster {
     /// Ids removed by `CLUSTER FORGET`, and until when gossip about them is ignored.
     pub(crate) blacklist: BTreeMap<NodeId, WallMillis>,
     /// When this node last tried to connect to a peer, if that was shortly before (`outbound_link_attempt_time`).
-    pub(crate) connection_attempts: BTreeMap<PeerIndex, WallMillis>,
+    pub(crate) connection_attempts: FxHashMap<PeerIndex, WallMillis>,
     /// The nodes whose MEET led to a handshake, by its placeholder id.
-    pub(crate) invited_by: BTreeMap<NodeId, NodeId>,
+    pub(crate) invited_by: FxHashMap<NodeId, NodeId>,
     pub(crate) election: Election,
     pub(crate) manual_failover: ManualFailover,
     /// Whether this node has marked its own master FAIL since it started.

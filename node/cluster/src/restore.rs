@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rustc_hash::FxHashMap;
+
 use crate::bug::Bug;
 use crate::data_plane::DataPlane;
 use crate::fact::{EpochChange, Fact, KnownNode, RoleChange, SlotChange, SlotMigration};
@@ -73,8 +75,8 @@ impl Cluster {
             state_ok: false,
             size,
             blacklist: BTreeMap::new(),
-            connection_attempts: BTreeMap::new(),
-            invited_by: BTreeMap::new(),
+            connection_attempts: FxHashMap::default(),
+            invited_by: FxHashMap::default(),
             election: Election::default(),
             manual_failover: ManualFailover::default(),
             saw_master_fail: false,

@@ -1,8 +1,9 @@
 //! `CONFIG REWRITE`: writes the current configuration into the configuration file
 //! (`rewriteConfig`).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use litemap::LiteMap;
 use redrill_cluster::Engine;
 
 use super::directive::{Directive, Setting, Values};
@@ -46,7 +47,7 @@ impl Config {
 struct File {
     lines: Vec<String>,
     /// The indexes of the lines that set each directive.
-    indices: BTreeMap<&'static str, VecDeque<usize>>,
+    indices: LiteMap<&'static str, VecDeque<usize>>,
     is_signed: bool,
 }
 

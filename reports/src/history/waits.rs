@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::log::attempt::{Attempt, End, Purpose};
+use rustc_hash::FxHashMap;
 
 use super::Span;
 
@@ -13,7 +14,7 @@ pub(super) const MOMENT_US: u64 = 100_000;
 #[derive(Debug, Default)]
 pub(super) struct Waits {
     /// With their slots.
-    blocking: BTreeMap<(u64, u16), u64>,
+    blocking: FxHashMap<(u64, u16), u64>,
     slow_upkeep: BTreeMap<u64, u64>,
 }
 

@@ -5,10 +5,11 @@
 //! Viewers drop slices that cross on one thread. So each kind of slice has a thread of its own, and one more for each
 //! slice that overlaps another.
 
-use std::collections::BTreeMap;
 use std::ops::RangeFrom;
 
+use litemap::LiteMap;
 use redrill_sim::trace::{NodeNumber, Trace};
+use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
 use tiny_sort::stable::sort_by_key;
 
@@ -28,7 +29,7 @@ pub fn json(trace: &Trace) -> String {
 pub fn json_of(model: &Model) -> String {
     let mut events: Vec<Value> = vec![named("process_name", RUN, 0, "run")];
     let mut tracks = Vec::new();
-    let mut threads_of_nodes = BTreeMap::new();
+    let mut threads_of_nodes = FxHashMap::default();
     for (index, zone) in model.zones.iter().enumerate() {
         let process = index + 1;
         let name = format!("zone {}", zone.name.trim_start_matches("zone "));
@@ -68,7 +69,7 @@ impl Track<'_> {
     /// Puts each slice on the first thread that is free at its time. `unused` has the numbers for new threads.
     fn write(mut self, events: &mut Vec<Value>, unused: &mut RangeFrom<usize>) {
         sort_by_key(&mut self.slices, |(_, span)| span.from_us);
-        let mut busy_until_us: BTreeMap<usize, u64> = BTreeMap::new();
+        let mut busy_until_us: LiteMap<usize, u64> = LiteMap::new();
         for (words, span) in self.slices {
             let free = busy_until_us.iter().find(|(_, us)| **us <= span.from_us);
             let thread = free.map(|(thread, _)| *thread).unwrap_or_else(|| {
@@ -163,7 +164,7 @@ fn tracks_of_run(model: &Model) -> Vec<Track<'_>> {
 fn instants(
     events: &mut Vec<Value>,
     model: &Model,
-    threads: &BTreeMap<NodeNumber, (usize, usize)>,
+    threads: &FxHashMap<NodeNumber, (usize, usize)>,
 ) {
     for event in &model.events {
         let track = event.node.and_then(|node| threads.get(&node).copied());

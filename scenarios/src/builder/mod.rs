@@ -7,7 +7,6 @@ mod rerun;
 pub(crate) mod seeds;
 pub(crate) mod warnings;
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,6 +20,7 @@ use redrill_sim::scenario::subject::Clients;
 use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind};
+use rustc_hash::FxHashSet;
 
 use crate::advice::rehearsal;
 use crate::advice::repair::of_run::Patient;
@@ -745,7 +745,7 @@ impl Drill {
             .iter()
             .map(|client| client.name.as_str())
             .collect();
-        let mut seen = BTreeSet::new();
+        let mut seen = FxHashSet::default();
         // Drills with only async clients have always been free in their names.
         if let Some(name) = names.iter().find(|name| !seen.insert(**name))
             && !self.functions().is_empty()

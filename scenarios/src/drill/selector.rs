@@ -1,12 +1,13 @@
 //! Parses selectors, which choose nodes and clients by name, zone or role.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use redrill_node::key_slot;
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::deployment::Deployment;
 use redrill_sim::scenario::{ClientSpec, Cluster, NodeSpec, Selector};
+use rustc_hash::FxHashMap;
 
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::{Span, Spanned};
@@ -39,7 +40,7 @@ pub(crate) struct Names<'a> {
     pub(crate) deployment: &'a Deployment,
     /// False if the cluster definition has errors. Unknown names are then not reported.
     pub(crate) complete: bool,
-    by_name: BTreeMap<&'a str, Member>,
+    by_name: FxHashMap<&'a str, Member>,
 }
 
 /// A node or a client, by its index in the scenario.

@@ -1,6 +1,6 @@
 //! What a hunt looks for, and how it recognizes the same problem in different runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 
 use redrill_node::NodeId;
@@ -10,6 +10,7 @@ use redrill_sim::failure::Halt;
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::{Event, Trace};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
 use super::identity::Identity;
@@ -202,7 +203,7 @@ impl Alarm {
 /// invariant, and so does a cluster that does not recover from a crash.
 fn by_problem<'a>(trace: &Trace, findings: &'a Findings) -> Vec<Vec<&'a Violation>> {
     let mut problems: Vec<Vec<&Violation>> = Vec::new();
-    let mut indexes = BTreeMap::new();
+    let mut indexes = FxHashMap::default();
     let mut has_crashed = false;
     for violation in &findings.violations {
         let is_crash = violation.check == Some(Check::NoCrash);

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use litemap::LiteMap;
 use redrill_sim::WorldKind;
 use redrill_sim::live::{Controls, Pace, Setup};
 use redrill_sim::plan::Plan;
@@ -39,7 +40,7 @@ pub(crate) struct Stage {
     pub(crate) scenario: Scenario,
     pub(crate) placement: Placement,
     /// By the index of their client.
-    stand_ins: BTreeMap<usize, Arc<StandIn>>,
+    stand_ins: LiteMap<usize, Arc<StandIn>>,
     /// Dropping it closes the ports.
     addresses: watch::Sender<NodeAddresses>,
     clock: RefCell<Clock>,
@@ -98,7 +99,7 @@ impl Stage {
         known_ports.extend(placement.ports[0].iter().copied().zip(0..));
         let clients = scenario.program_clients().skip(scenario.processes.len());
         let shared = variables(&scenario, &plan, &plan.addresses(&scenario));
-        let mut stand_ins = BTreeMap::new();
+        let mut stand_ins = LiteMap::new();
         let mut listeners = Vec::new();
         for ((function, ports), client) in functions
             .iter()

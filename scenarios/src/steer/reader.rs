@@ -1,11 +1,11 @@
 //! Reads one step with the drill language.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use redrill_sim::client::Logins;
 use redrill_sim::limits::STEPS;
 use redrill_sim::scenario::{Step, Trigger};
+use rustc_hash::FxHashMap;
 use toml::{Table, Value};
 
 use super::Transcript;
@@ -29,7 +29,7 @@ pub(crate) struct StepReader {
     /// What selectors refer to: the drill without its faults.
     cluster: String,
     /// The seeds of a script have mostly the same steps, and reading one takes as long as simulating a second.
-    known: Mutex<BTreeMap<String, LiveStep>>,
+    known: Mutex<FxHashMap<String, LiveStep>>,
 }
 
 impl StepReader {

@@ -73,7 +73,7 @@ pub struct Setup<'a> {
 }
 
 /// A connection of a client. A client never uses an id twice.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConnectionId(pub u32);
 
 #[derive(Clone, PartialEq, Debug)]

@@ -118,9 +118,9 @@ pub struct Director<'a> {
     weather: WeatherState,
     supervision: supervisor::Supervision<'a>,
     /// For each process that is paused by a signal, the faults that pause it.
-    paused_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    paused_by: LiteMap<NodeNumber, BTreeSet<FaultSource>>,
     /// For each process that was stopped, the faults that keep it down.
-    stopped_by: BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    stopped_by: LiteMap<NodeNumber, BTreeSet<FaultSource>>,
     /// The nodes that do not start when the faults are undone.
     gone: BTreeSet<NodeNumber>,
     prelude: Prelude,
@@ -247,8 +247,8 @@ impl<'a> Director<'a> {
             load_factors: LiteMap::new(),
             weather: WeatherState::default(),
             supervision: supervisor::Supervision::of(scenario),
-            paused_by: BTreeMap::new(),
-            stopped_by: BTreeMap::new(),
+            paused_by: LiteMap::new(),
+            stopped_by: LiteMap::new(),
             gone: BTreeSet::new(),
             prelude: Prelude::NotBegun,
             is_repairing: false,

@@ -2,8 +2,9 @@
 //!
 //! A number after those of the nodes is the host of a program.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use litemap::LiteMap;
 use redrill_node::{Fact, KeyspaceChange};
 
 use super::{CHECK_EVERY_US, Director, Due, Stage};
@@ -197,7 +198,7 @@ impl Director<'_> {
 
 /// Removes one of the faults that hold a process. Returns whether none is left.
 fn release(
-    held: &mut BTreeMap<NodeNumber, BTreeSet<FaultSource>>,
+    held: &mut LiteMap<NodeNumber, BTreeSet<FaultSource>>,
     node: NodeNumber,
     source: FaultSource,
 ) -> bool {

@@ -1,10 +1,10 @@
 //! Reads the state of the cluster from its nodes, for the event log.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use redrill_node::{Address, Config, NodeId, SlotRange, SlotSet};
+use rustc_hash::FxHashMap;
 
 use super::Director;
 use super::status::{Info, NodeStatus, Peer};
@@ -24,7 +24,7 @@ impl Director<'_> {
 
     /// What every node knows and does now.
     pub(crate) fn state(&self, world: &dyn World) -> ClusterState {
-        let mut running = BTreeMap::new();
+        let mut running = FxHashMap::default();
         for node in 0..self.hosts.nodes {
             world.look(node, &mut |status| {
                 let myself = status.myself();
@@ -63,7 +63,7 @@ struct Running {
 fn state_of(
     status: &dyn NodeStatus,
     config: &Config,
-    (running, addresses): (&BTreeMap<NodeId, Running>, &Addresses),
+    (running, addresses): (&FxHashMap<NodeId, Running>, &Addresses),
     is_outside: bool,
 ) -> NodeState {
     let (own, info) = (status.myself(), status.info());
@@ -131,7 +131,7 @@ fn may_stand(info: &Info, config: &Config) -> bool {
     Settings::of(config).refusal(link, age_us).is_none()
 }
 
-fn misplaced(status: &dyn NodeStatus, running: &BTreeMap<NodeId, Running>) -> Vec<SlotRange> {
+fn misplaced(status: &dyn NodeStatus, running: &FxHashMap<NodeId, Running>) -> Vec<SlotRange> {
     let wrong = status.peers().filter_map(|peer| {
         let real = running
             .get(&peer.id)

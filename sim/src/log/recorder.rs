@@ -1,9 +1,8 @@
 //! Collects the records of a run, and the replies that the director waits for.
 
-use std::collections::BTreeMap;
-
 use litemap::LiteMap;
 use redrill_node::{Fact, SavedState, SleepReason};
+use rustc_hash::FxHashMap;
 
 use crate::log::attempt::Attempt;
 use crate::log::contact::{Reach, RecordedContact};
@@ -19,7 +18,7 @@ use crate::scenario::hosts::Port;
 pub struct Recorder {
     records: Vec<Record>,
     reads: Vec<Read>,
-    answers: BTreeMap<CommandId, Answer>,
+    answers: FxHashMap<CommandId, Answer>,
     saving: LiteMap<NodeNumber, (u64, u64)>,
     paused: LiteMap<NodeNumber, PauseReasons>,
     /// How often each node has started.
@@ -47,7 +46,7 @@ const RECORDS_PER_OPERATION: f64 = 3.0;
 const MAX_RESERVED: usize = 1 << 22;
 
 /// Identifies an operator's command until its answer has come.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct CommandId(pub u32);
 
 /// The reply to an operator's command.

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
+
 use crate::machine::network::{Distribution, FaultNumber};
 use crate::machine::rng::{Purpose, Streams, draw, scale};
 use crate::scenario::Latency;
@@ -19,7 +21,7 @@ pub struct HostDisk {
     /// How long an fsync takes without faults.
     usual: Distribution,
     /// How long an fsync takes with a slow disk, by fault. The last fault counts.
-    slow: BTreeMap<FaultNumber, Distribution>,
+    slow: LiteMap<FaultNumber, Distribution>,
     /// The faults during which there is no space left.
     full: BTreeSet<FaultNumber>,
     /// Until when the disk does nothing, microseconds since the run began.
@@ -46,7 +48,7 @@ impl HostDisk {
             time_key: streams.key(Purpose::Disk),
             torn_key: streams.key(Purpose::TornFile),
             usual: Distribution::new(fsync),
-            slow: BTreeMap::new(),
+            slow: LiteMap::new(),
             full: BTreeSet::new(),
             blocked_until_us: 0,
             files: BTreeMap::new(),
@@ -89,10 +91,7 @@ impl HostDisk {
     /// How long an fsync takes if it begins now, microseconds.
     #[must_use]
     pub fn sync_time_us(&self, now_us: u64) -> u64 {
-        let times = self
-            .slow
-            .last_key_value()
-            .map_or(&self.usual, |(_, slow)| slow);
+        let times = self.slow.last().map_or(&self.usual, |(_, slow)| slow);
         let waits_us = self.blocked_until_us.saturating_sub(now_us);
         waits_us + times.at(draw(self.time_key, self.host, now_us))
     }

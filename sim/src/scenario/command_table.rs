@@ -3,13 +3,13 @@
 //! We ask a built-in node once. Tests compare its table with those of real servers, and the log has operations only for
 //! the commands in it.
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::LazyLock;
 
 use redrill_node::{
     Action, ClientId, Config, Input, Mono, Node, Now, Reply, Seed, WallMillis, Word,
 };
+use rustc_hash::FxHashMap;
 
 /// A command can have none of these, as `SPUBLISH` and `WATCH`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,7 +19,7 @@ pub(crate) struct Flags {
     pub(crate) may_block: bool,
 }
 
-static TABLE: LazyLock<BTreeMap<String, Flags>> = LazyLock::new(|| {
+static TABLE: LazyLock<FxHashMap<String, Flags>> = LazyLock::new(|| {
     let table = ask_node();
     table.iter().flat_map(items).filter_map(entry).collect()
 });

@@ -1,6 +1,9 @@
 //! How large a run gets, as far as this is known before it starts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+
+use litemap::LiteMap;
+use rustc_hash::FxHashMap;
 
 use crate::scenario::{Keys, Scenario, Step, StepAction, Trigger};
 
@@ -56,7 +59,7 @@ impl Scenario {
     /// The duration of the drill, in which a time with a doubled load counts twice.
     fn loaded_us(&self) -> f64 {
         let mut changes: BTreeSet<(u64, usize)> = BTreeSet::from([(self.duration_us, usize::MAX)]);
-        let mut factors = BTreeMap::new();
+        let mut factors = FxHashMap::default();
         for (index, step) in self.steps.iter().enumerate() {
             if let StepAction::Load { factor } = step.action {
                 let (start_us, end_us) = period(step, self.duration_us);
@@ -64,7 +67,7 @@ impl Scenario {
                 factors.insert(index, factor);
             }
         }
-        let (mut active, mut last_us, mut loaded_us) = (BTreeMap::new(), 0, 0.0);
+        let (mut active, mut last_us, mut loaded_us) = (LiteMap::new_vec(), 0, 0.0);
         for (now_us, index) in changes {
             loaded_us += active.values().product::<f64>() * (now_us - last_us) as f64;
             last_us = now_us;

@@ -24,7 +24,7 @@ use crate::machine::tcp::NEVER;
 use crate::scenario::Scenario;
 
 /// Who has opened a connection.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Caller {
     /// By its index among the clients that were started.
     Client(u16, ConnectionId),

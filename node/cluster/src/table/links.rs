@@ -1,8 +1,9 @@
 //! The bus connections of a node. A large cluster has two for each pair of nodes, and each message
 //! looks one up, so they are stored in a compact form.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
+
+use rustc_hash::FxHashMap;
 
 use crate::ids::LinkId;
 use crate::ids::PeerIndex;
@@ -29,7 +30,7 @@ pub struct Link {
 pub(in crate::table) struct Links {
     held: IdMap<Held>,
     /// Remote and local address of the connections whose addresses do not fit into [`Ends::V4`].
-    aside: BTreeMap<LinkId, [Option<IpAddr>; 2]>,
+    aside: FxHashMap<LinkId, [Option<IpAddr>; 2]>,
 }
 
 /// A connection in its compact form, without its id.

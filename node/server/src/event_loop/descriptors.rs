@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::BytesMut;
 use redrill_node::{ClientId, LinkId, Mono, TargetId};
 use redrill_node::{bus, formats::resp};
+use rustc_hash::FxHashMap;
 
 use super::snapshot::SnapshotTransfer;
 use crate::connection::Connection;
@@ -21,10 +22,10 @@ use crate::ready::{Readiness, ReadyList, Token};
 /// All descriptors of a process, indexed by token and by [`ConnectionId`].
 pub(super) struct Descriptors<N: Network> {
     table: BTreeMap<Token, Descriptor<N>>,
-    links: BTreeMap<LinkId, Token>,
-    clients: BTreeMap<ClientId, Token>,
+    links: FxHashMap<LinkId, Token>,
+    clients: FxHashMap<ClientId, Token>,
     master: Option<Token>,
-    targets: BTreeMap<TargetId, Token>,
+    targets: FxHashMap<TargetId, Token>,
     next_token: u64,
     ready: Arc<ReadyList>,
 }
@@ -105,10 +106,10 @@ impl<N: Network> Descriptors<N> {
     pub(super) fn new(ready: Arc<ReadyList>) -> Self {
         Self {
             table: BTreeMap::new(),
-            links: BTreeMap::new(),
-            clients: BTreeMap::new(),
+            links: FxHashMap::default(),
+            clients: FxHashMap::default(),
             master: None,
-            targets: BTreeMap::new(),
+            targets: FxHashMap::default(),
             next_token: 0,
             ready,
         }

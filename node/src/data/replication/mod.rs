@@ -11,9 +11,9 @@ mod idle;
 mod source;
 mod transfer;
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use litemap::LiteMap;
 use redrill_cluster::{ClientId, Fact, KeyspaceChange, ReplicationId};
 
 use crate::contract::action::Action;
@@ -57,7 +57,7 @@ pub(crate) struct Replication {
     /// Whether the next master has another history, so that the sync with it is a full one.
     needs_all: bool,
     backlog: Option<Backlog>,
-    replicas: BTreeMap<ClientId, Replica>,
+    replicas: LiteMap<ClientId, Replica>,
     /// The commands that a running transaction adds to the stream as a whole.
     transaction: Option<effects::Pending>,
     follower: Option<follower::Follower>,
@@ -112,7 +112,7 @@ impl Replication {
             has_history: false,
             needs_all: false,
             backlog: None,
-            replicas: BTreeMap::new(),
+            replicas: LiteMap::new(),
             transaction: None,
             follower: None,
             down_since_s: 0,

@@ -3,9 +3,10 @@
 mod libraries;
 mod shebang;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use redrill_cluster::Engine;
+use rustc_hash::FxHashMap;
 
 pub(crate) use self::libraries::{Libraries, Library, load_libraries};
 pub(crate) use self::shebang::of_script as shebang_of;
@@ -20,7 +21,7 @@ pub(crate) struct Scripts {
     /// Inputs that wait because of it.
     pub(crate) held: VecDeque<Input>,
     /// By SHA-1. They are neither saved nor replicated, so a restart or a failover loses them.
-    cache: BTreeMap<String, Script>,
+    cache: FxHashMap<String, Script>,
     pub(crate) libraries: Libraries,
     /// By [`Kind`].
     interpreters: [Option<Interpreter>; 2],

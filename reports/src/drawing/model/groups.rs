@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::trace::NodeNumber;
+use rustc_hash::FxHashSet;
 
 use super::{EventKind, EventLine, FaultBand, Importance, Model};
 use crate::text::length;
@@ -44,7 +45,7 @@ struct Open {
     group: usize,
     since_us: u64,
     /// The nodes of its events, and the nodes that these are about.
-    nodes: BTreeSet<(Option<NodeNumber>, Option<NodeNumber>)>,
+    nodes: FxHashSet<(Option<NodeNumber>, Option<NodeNumber>)>,
 }
 
 impl Open {
@@ -89,9 +90,12 @@ impl Model {
                 nodes,
             };
             if event.kind == EventKind::Fault {
-                fault = Some(open(BTreeSet::new()));
+                fault = Some(open(FxHashSet::default()));
             } else {
-                messages.insert(message, open([(event.node, event.about)].into()));
+                messages.insert(
+                    message,
+                    open(FxHashSet::from_iter([(event.node, event.about)])),
+                );
             }
             groups.push(EventGroup {
                 events: vec![index],
@@ -108,7 +112,7 @@ impl Model {
             .iter()
             .map(|event| Self::without_name(event, &event.text, &self.full_name(event.about)));
         let count = |of: fn(&&EventLine) -> Option<NodeNumber>| {
-            events.iter().map(of).collect::<BTreeSet<_>>().len()
+            events.iter().map(of).collect::<FxHashSet<_>>().len()
         };
         let has_all_pairs = events.len() >= count(|event| event.node) * count(|event| event.about);
         self.combined(texts).join(" · ")

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use redrill_node::SlotRange;
 use redrill_sim::checkers::slot_map::add_range;
 use redrill_sim::judge::programs::Routes;
@@ -64,7 +65,7 @@ impl SlotSpan {
 
 pub(super) fn coverage(history: &History<'_>) -> SlotCoverage {
     let owners = Routes::new(history.trace.header.nodes.iter().map(|node| &node.slots));
-    let mut by_owner: BTreeMap<_, Vec<SlotRange>> = BTreeMap::new();
+    let mut by_owner: LiteMap<_, Vec<SlotRange>> = LiteMap::new();
     for range in history.slots.ranges() {
         by_owner
             .entry(owners.shard(range.first))
@@ -104,8 +105,8 @@ fn group(
         spans: Vec::new(),
     };
     // At each time, how many slots get or lose each service.
-    let mut changes: BTreeMap<u64, BTreeMap<Service, i32>> = BTreeMap::new();
-    changes.extend([0, history.times.ended_us].map(|at_us| (at_us, BTreeMap::new())));
+    let mut changes: BTreeMap<u64, LiteMap<Service, i32>> = BTreeMap::new();
+    changes.extend([0, history.times.ended_us].map(|at_us| (at_us, LiteMap::new())));
     for range in ranges {
         add_range(&mut group.ranges, range);
         for interval in history.intervals(range) {
@@ -122,7 +123,7 @@ fn group(
             }
         }
     }
-    let mut services: BTreeMap<Service, i32> = BTreeMap::new();
+    let mut services: LiteMap<Service, i32> = LiteMap::new();
     for ((from_us, change), to_us) in changes.iter().zip(changes.keys().skip(1)) {
         for (service, slots) in change {
             *services.entry(*service).or_default() += slots;
@@ -134,7 +135,7 @@ fn group(
 }
 
 impl SlotGroup {
-    fn push(&mut self, span: Span, services: &BTreeMap<Service, i32>) {
+    fn push(&mut self, span: Span, services: &LiteMap<Service, i32>) {
         let count = |is_meant: fn(&Service) -> bool| {
             let meant = services.iter().filter(|(service, _)| is_meant(service));
             meant.map(|(_, slots)| *slots as u16).sum::<u16>()

@@ -1,9 +1,8 @@
 //! Compares two results: two sweeps, or two runs of a drill.
 
-use std::collections::BTreeMap;
-
 use redrill_sim::checkers::Verdict as OfInvariants;
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
+use rustc_hash::FxHashMap;
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
@@ -227,7 +226,7 @@ fn pairs(first: &Results, second: &Results) -> Vec<(usize, usize)> {
     if let ([_], [_]) = (&first.configurations[..], &second.configurations[..]) {
         return vec![(0, 0)];
     }
-    let indexes: BTreeMap<&str, usize> = (second.configurations.iter().zip(0..))
+    let indexes: FxHashMap<&str, usize> = (second.configurations.iter().zip(0..))
         .map(|(it, index)| (it.0.as_str(), index))
         .collect();
     let pairs = first.configurations.iter().enumerate();
@@ -241,7 +240,7 @@ fn configuration(
     (second_label, second): &(String, Vec<RunSummary>),
     weather: Option<NotPaired>,
 ) -> ConfigurationComparison<AnyMeasure> {
-    let by_seed: BTreeMap<u64, &RunSummary> = second.iter().map(|run| (run.seed, run)).collect();
+    let by_seed: FxHashMap<u64, &RunSummary> = second.iter().map(|run| (run.seed, run)).collect();
     let common: Vec<(&RunSummary, &RunSummary)> = first
         .iter()
         .filter_map(|run| Some((run, *by_seed.get(&run.seed)?)))

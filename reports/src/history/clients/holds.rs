@@ -9,6 +9,7 @@ use litemap::LiteMap;
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::log::attempt::Purpose;
 use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Outcome, ProcessChange, Record};
+use rustc_hash::FxHashMap;
 
 use super::{Clients, Finished, IDLE_US};
 use crate::history::waits::MOMENT_US;
@@ -155,7 +156,7 @@ fn held_commands<'a>(
     holds: &mut [Hold],
     routes: &Routes,
 ) -> Vec<Finished> {
-    let mut last_us = BTreeMap::new();
+    let mut last_us = FxHashMap::default();
     let failed = sent.filter_map(|next| {
         let before_us = last_us.insert(routes.shard(next.slot), next.at_us);
         let earlier = holds.partition_point(|hold| hold.span.to_us <= next.issued_us);

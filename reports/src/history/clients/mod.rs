@@ -2,12 +2,11 @@
 
 mod holds;
 
-use std::collections::BTreeMap;
-
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Rhythm, Routes};
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
+use rustc_hash::FxHashMap;
 
 pub(crate) use self::holds::Hold;
 use self::holds::Troubles;
@@ -181,7 +180,7 @@ impl Clients {
             return;
         }
         let usage = |operation: &Finished| (operation.client, self.routes.shard(operation.slot));
-        let last_us = |list: &[Finished]| -> BTreeMap<_, u64> {
+        let last_us = |list: &[Finished]| -> FxHashMap<_, u64> {
             let sent = list.iter().filter(|operation| !operation.is_connect);
             sent.map(|operation| (usage(operation), operation.at_us))
                 .collect()
@@ -192,7 +191,7 @@ impl Clients {
             (&mut self.reads, &read, &written),
         ] {
             list.retain(|operation| {
-                let goes_on = |last_us: &BTreeMap<_, u64>| {
+                let goes_on = |last_us: &FxHashMap<_, u64>| {
                     last_us.get(&usage(operation)) > Some(&operation.at_us)
                 };
                 !operation.is_connect || goes_on(own) || !goes_on(other)
@@ -219,7 +218,7 @@ impl History<'_> {
     pub(crate) fn longest_wait(&self, is_write: bool) -> Option<Length> {
         let clients = &self.clients;
         let all = clients.all(is_write);
-        let mut streaks = BTreeMap::new();
+        let mut streaks = FxHashMap::default();
         let waits = all.iter().filter_map(|operation| {
             let streak = streaks
                 .entry(clients.routes.shard(operation.slot))

@@ -2,11 +2,10 @@
 //!
 //! Expectations, sweeps and reports read measures only through this table.
 
-use std::collections::BTreeMap;
-
 use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Evidence;
 use redrill_sim::weather::WeatherKind;
+use rustc_hash::FxHashMap;
 
 use super::{
     Failover, FailoverHow, LaterValues, Measures, OutageReason, ShardOutage, Value, rounded_to_us,
@@ -204,7 +203,7 @@ impl Measures {
 
 fn timed(run: &Measures, scope: Scope) -> impl Iterator<Item = &Failover> {
     let open: Vec<_> = run.outages.iter().filter(|outage| outage.is_open).collect();
-    let mut shards = BTreeMap::new();
+    let mut shards = FxHashMap::default();
     run.failovers.iter().filter(move |failover| {
         let shard = shards
             .get(&failover.node)

@@ -8,6 +8,7 @@ use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::trace::{Event, Phase, ProcessChange, Record};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{Nodes, Span, since_ms};
@@ -36,7 +37,7 @@ impl Mistakes {
 #[derive(Debug)]
 pub(super) struct MistakeRecorder {
     /// For each link, the times in which it was cut. The key is sender and receiver.
-    cuts: BTreeMap<Pair, Vec<Span>>,
+    cuts: FxHashMap<Pair, Vec<Span>>,
     contact: BusContact,
     /// The current mistakes: observer and suspect, and the start.
     open: BTreeMap<Pair, u64>,
@@ -46,7 +47,7 @@ pub(super) struct MistakeRecorder {
 impl MistakeRecorder {
     pub(super) fn new(model: &ClusterModel<'_>) -> Self {
         Self {
-            cuts: BTreeMap::new(),
+            cuts: FxHashMap::default(),
             contact: BusContact::new(model.header()),
             open: BTreeMap::new(),
             mistakes: Mistakes::default(),

@@ -1,6 +1,6 @@
 //! What went wrong although every shard had a master: no outage shows it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_node::Fact;
@@ -8,6 +8,7 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
 use redrill_sim::network::Port;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::{sort_by, sort_by_key};
 
@@ -88,7 +89,7 @@ pub(super) struct ReplicaTroubles {
     /// The pairs without contact on the client port.
     pub(super) unreachable: BTreeSet<Pair>,
     /// Replicas that have lost contact with their master, and since when.
-    detached: BTreeMap<Pair, u64>,
+    detached: FxHashMap<Pair, u64>,
     blocked: LiteMap<NodeNumber, Blocked>,
     found: Vec<SideEffect>,
 }

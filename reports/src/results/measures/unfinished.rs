@@ -1,14 +1,13 @@
 //! Optional steps that began and stopped halfway. They change no verdict, but leave the cluster in another state than the
 //! drill says.
 
-use std::collections::BTreeSet;
-
 use redrill_sim::trace::{Event, Record};
+use rustc_hash::FxHashSet;
 
 use super::{RunTimes, SideEffect};
 
 pub(super) fn find(records: &[Record], times: &RunTimes) -> Vec<SideEffect> {
-    let mut begun = BTreeSet::new();
+    let mut begun = FxHashSet::default();
     let mut found = Vec::new();
     for record in records {
         if let Event::FaultBegan { step, .. } = &record.event {

@@ -1,6 +1,6 @@
 //! Shards that were without a replica for most of a drill. Nothing fails because of that, but one more fault would be an outage.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
@@ -24,7 +24,7 @@ pub(super) struct Unprotected {
     /// The longest uninterrupted time of any other master.
     longest_us: u64,
     /// By a number of those other masters, the time in which exactly so many had no replica in sync, µs.
-    at_once_us: BTreeMap<usize, u64>,
+    at_once_us: LiteMap<usize, u64>,
     updated_us: u64,
     /// The pairs without contact on the client port. A replica notices that only after `repl-timeout`.
     unreachable: BTreeSet<Pair>,

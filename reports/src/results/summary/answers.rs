@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{Invariant, LossCause, RuleResult};
 use redrill_sim::scenario::{Measure, Statistic, Unit};
+use rustc_hash::FxHashMap;
 
 use super::assessment::{Assessment, Issue};
 use super::with_aborted;
@@ -100,7 +101,7 @@ impl Assessment<'_> {
             return format!("no{share}: the longest outage lasted {}", spread.words());
         }
         let mut counts = BTreeMap::new();
-        let mut down_until_ms = BTreeMap::new();
+        let mut down_until_ms = FxHashMap::default();
         let outages = self.measures().flat_map(|run| &run.outages);
         for outage in
             outages.filter(|outage| outage.lasted_ms > 0.0 && !outage.reason.is_knock_on())

@@ -1,10 +1,11 @@
 //! What happened to the cluster, and why, in a few sentences.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::{Measure, Unit};
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, RunSummary};
@@ -200,7 +201,7 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
 }
 
 fn outages(run: &Measures) -> impl Iterator<Item = Line<'_>> {
-    let stories: BTreeMap<_, _> = run
+    let stories: FxHashMap<_, _> = run
         .stories()
         .iter()
         .flat_map(|story| story.outages.iter().map(move |index| (*index, story)))

@@ -1,8 +1,9 @@
 //! The issues of an assessment in words, each with its seed and the command that repeats it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_sim::scenario::{AnyMeasure, Expectation, ExpectedStep, Statistic, StepExpectation};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::{sort_by, sort_by_key};
 
@@ -304,7 +305,7 @@ impl Summary {
     /// The failures of each seed, worst seed first. `None` stands for all runs together.
     #[must_use]
     pub fn failures_by_seed(&self) -> Vec<(Option<u64>, Vec<&Failure>)> {
-        let mut places: BTreeMap<Option<u64>, usize> = BTreeMap::new();
+        let mut places: FxHashMap<Option<u64>, usize> = FxHashMap::default();
         let mut seeds: Vec<(Option<u64>, Vec<&Failure>)> = Vec::new();
         for failure in &self.failures {
             let place = *places.entry(failure.seed).or_insert(seeds.len());
@@ -326,7 +327,7 @@ impl Summary {
     /// The worst seed of each kind of failure. Failures of one kind differ only in numbers, such as times and seeds.
     #[must_use]
     pub fn examples(&self) -> Vec<u64> {
-        let runs: BTreeMap<u64, &RunSummary> =
+        let runs: FxHashMap<u64, &RunSummary> =
             self.runs.iter().map(|run| (run.seed, run)).collect();
         let limits = self.all_expectations();
         let unmet = limits

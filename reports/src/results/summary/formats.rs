@@ -5,6 +5,7 @@ use std::fmt::Write;
 
 use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
 use redrill_sim::scenario::{AnyMeasure, Measure};
+use rustc_hash::FxHashMap;
 
 use super::failures::value_in;
 use super::{DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
@@ -31,7 +32,7 @@ impl Summary {
     /// # Errors
     /// [`JunitError`] if the XML cannot be written.
     pub fn junit(&self) -> Result<String, JunitError> {
-        let failures: BTreeMap<_, _> = self.failures_by_seed().into_iter().collect();
+        let failures: FxHashMap<_, _> = self.failures_by_seed().into_iter().collect();
         let of_seed = |seed: Option<u64>| failures.get(&seed).map_or(&[][..], Vec::as_slice);
         let seeds = self.seeds.iter().map(|seed| Case {
             name: format!("seed {seed}"),

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, PreEscaped, html};
+use rustc_hash::FxHashMap;
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
@@ -133,7 +134,7 @@ struct ZoneBuckets {
 /// Collects strings. Equal strings have the same index.
 #[derive(Default)]
 struct Strings {
-    indexes: BTreeMap<String, usize>,
+    indexes: FxHashMap<String, usize>,
     texts: Vec<String>,
 }
 

@@ -1,8 +1,7 @@
 //! Selects the nodes that get a column, computes the column widths, and renders lines.
 
-use std::collections::BTreeMap;
-
 use redrill_sim::trace::NodeNumber;
+use rustc_hash::FxHashMap;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::lines::Line;
@@ -127,7 +126,7 @@ impl<'a> Columns<'a> {
 
     /// Writes a line: the time, the state of every node, the symbols of an event, and its text.
     pub(super) fn line(&self, page: &mut Page, time: Option<&str>, event: &Line) {
-        let marks: BTreeMap<NodeNumber, Symbol> = event.marks.iter().copied().collect();
+        let marks: FxHashMap<NodeNumber, Symbol> = event.marks.iter().copied().collect();
         let used = TIME
             + 2 * GAP
             + self.columns().map(|column| column.width).sum::<usize>()

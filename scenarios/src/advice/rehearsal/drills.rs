@@ -4,6 +4,7 @@
 //! itself or is still open, and never has a length that we have chosen.
 
 use redrill_sim::fault::Settling;
+use rustc_hash::FxHashSet;
 use toml::Value;
 
 use super::failures::{Fault, Named, Subject, kind_of_shard};
@@ -149,7 +150,7 @@ fn of_pods(layout: &Layout, steps: Vec<NewStep>, pods: usize) -> NewDrill {
 
 /// The masters of the first shards, and one of each further kind.
 fn restarted_masters(layout: &Layout, first: usize) -> Vec<usize> {
-    let mut kinds = std::collections::BTreeSet::new();
+    let mut kinds = FxHashSet::default();
     let running = layout
         .masters()
         .into_iter()

@@ -9,6 +9,7 @@ use std::path::Path;
 use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_reports::rehearsal::Afterwards;
+use rustc_hash::FxHashMap;
 
 use super::bench::{Bench, Tested};
 use super::failures::{Failure, Subject};
@@ -128,7 +129,7 @@ impl<'a> Weakened<'a> {
     }
 }
 
-fn hosts(layout: &Layout) -> std::collections::BTreeMap<String, Option<String>> {
+fn hosts(layout: &Layout) -> FxHashMap<String, Option<String>> {
     layout
         .placed()
         .into_iter()

@@ -3,9 +3,9 @@
 //! They replace all other repairs, which know only the listed nodes, and could give up the best copy. No drill has a node
 //! with keys and without its `nodes.conf`, so they are not simulated. Their tests use real servers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use litemap::LiteMap;
 use redrill_node::{NodeFlags, SavedNode};
 use redrill_reports::diagnostics::RealNames;
 use redrill_sim::words::list;
@@ -136,8 +136,8 @@ fn why_unknown(obstacle: &Obstacle, all: &[LoneNode]) -> String {
 }
 
 /// For each lone node, the index of its shard. Nodes without keys fill up the smallest shards.
-fn seats(all: &[LoneNode], shards: &[LoneShard]) -> BTreeMap<usize, usize> {
-    let mut seats = BTreeMap::new();
+fn seats(all: &[LoneNode], shards: &[LoneShard]) -> LiteMap<usize, usize> {
+    let mut seats = LiteMap::new();
     for (index, shard) in shards.iter().enumerate() {
         seats.extend(shard.nodes.iter().map(|node| (*node, index)));
     }

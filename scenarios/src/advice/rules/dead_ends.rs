@@ -6,6 +6,7 @@ use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::state::{ClusterState, NodeState, Shortage};
 use redrill_sim::trace::NodeInfo;
 use redrill_sim::words::list;
+use rustc_hash::FxHashSet;
 
 use super::configure::{set, set_masterauth};
 use super::moves::{self, Mover, Seat};
@@ -92,8 +93,7 @@ impl Situation<'_> {
             .members()
             .flat_map(|it| &it.1.silent)
             .filter(|it| it.has_moved);
-        let moved =
-            std::collections::BTreeSet::from_iter(silent.filter_map(|it| self.state.find(it.id)));
+        let moved = FxHashSet::from_iter(silent.filter_map(|it| self.state.find(it.id)));
         let first = self
             .masters()
             .map(|it| it.0)

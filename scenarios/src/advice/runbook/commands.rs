@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_node::Address;
 use redrill_reports::escape::markdown;
 use redrill_sim::network::Port;
@@ -295,7 +296,7 @@ impl Nodes<'_> {
             .map(|(from, to)| (usize::from(*from), usize::from(*to)));
         let (cut, of_clients): (BTreeSet<_>, BTreeSet<_>) =
             links.partition(|(from, to)| *from.max(to) < nodes.len());
-        let mut senders: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        let mut senders: LiteMap<String, BTreeSet<String>> = LiteMap::new();
         for (from, to) in &cut {
             senders
                 .entry(self.host(*to))

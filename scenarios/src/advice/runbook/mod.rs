@@ -11,7 +11,6 @@ mod pods;
 mod signals;
 mod victims;
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
@@ -23,6 +22,7 @@ use redrill_reports::text::rough_time;
 use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
 use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
 use redrill_sim::{RunError, in_parallel};
+use rustc_hash::FxHashSet;
 use tiny_sort::stable::sort_by_key;
 
 use crate::advice::script::shell::Shell;
@@ -146,7 +146,7 @@ fn with_moments(scenario: &Scenario, seed: u64) -> Result<(Trial, Vec<Moment>), 
 }
 
 /// The nodes of each step.
-fn victims(moments: &[Moment]) -> BTreeSet<(u16, Vec<u16>)> {
+fn victims(moments: &[Moment]) -> FxHashSet<(u16, Vec<u16>)> {
     moments
         .iter()
         .map(|it| (it.step, it.targets.nodes.to_vec()))

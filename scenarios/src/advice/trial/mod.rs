@@ -7,6 +7,7 @@ pub(crate) mod unknown_cases;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
+use litemap::LiteMap;
 use redrill_reports::measures::{Aftermath, Exposure, Measures, exposure, lost_unsaved};
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
@@ -215,7 +216,7 @@ fn stop_by_probe(trace: &Trace) -> Option<String> {
 
 /// A probe that stops a node again and again, or else a step about pods that still waited.
 fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<String> {
-    let mut stops = BTreeMap::<&str, Vec<&str>>::new();
+    let mut stops = LiteMap::<&str, Vec<&str>>::new();
     for (name, it) in supervised(trace) {
         if it.what == Happening::ProbeFailed {
             stops.entry(name).or_default().push(&it.words);

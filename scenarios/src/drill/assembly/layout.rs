@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::scenario::Cluster;
+use rustc_hash::FxHashMap;
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
 use crate::drill::source::Span;
@@ -27,13 +28,13 @@ const OTHER_WORDS: [&str; 11] = [
 pub(super) struct Renaming<'a> {
     own: &'a Cluster,
     other: &'a Cluster,
-    nodes: BTreeMap<&'a str, &'a str>,
+    nodes: FxHashMap<&'a str, &'a str>,
 }
 
 impl<'a> Renaming<'a> {
     /// The second master stays the second master, and its first replica the first one. With fewer replicas, it is the last.
     pub(super) fn new(own: &'a Cluster, other: &'a Cluster) -> Self {
-        let mut nodes = BTreeMap::new();
+        let mut nodes = FxHashMap::default();
         for (ours, theirs) in shards(own).into_iter().zip(shards(other)) {
             nodes.insert(ours[0], theirs[0]);
             for (number, replica) in ours.iter().enumerate().skip(1) {

@@ -1,10 +1,10 @@
 //! `[[cluster.node]]`: an explicit list of nodes, as written by `redrill import`.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use redrill_node::{Engine, NodeId, SLOT_COUNT, SlotRange};
 use redrill_sim::scenario::NodeSpec;
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::Checker;
@@ -269,9 +269,9 @@ pub(super) fn slot_ranges(
 }
 
 fn report_duplicates(drafts: &[NodeDraft<'_>], checker: &mut Checker<'_, '_>) {
-    let mut names = BTreeMap::new();
-    let mut addresses = BTreeMap::new();
-    let mut ids = BTreeMap::new();
+    let mut names = FxHashMap::default();
+    let mut addresses = FxHashMap::default();
+    let mut ids = FxHashMap::default();
     for draft in drafts {
         let (ip, port, span) = draft.address;
         if let Some(first) = names.insert(draft.name.value.as_str(), draft.name.span) {

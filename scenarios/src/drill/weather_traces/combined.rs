@@ -9,6 +9,7 @@ use std::ops::Range;
 use redrill_reports::text::{rough_time, time};
 use redrill_sim::scenario::Cluster;
 use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause, Replay, Weather};
+use rustc_hash::FxHashMap;
 
 use super::hosts::{self, Fit, Host};
 use super::records::{Record, parts_within};
@@ -157,7 +158,7 @@ impl<'a> Combined<'a> {
     /// Also returns the peers that are no host of the cluster.
     fn measured_links(&self) -> (Links<'a>, BTreeSet<&'a str>) {
         let recorded = (0..self.hosts.len()).filter_map(|host| Some((host, self.record_of(host)?)));
-        let mut by_name: BTreeMap<&str, usize> = BTreeMap::new();
+        let mut by_name: FxHashMap<&str, usize> = FxHashMap::default();
         for (host, record) in recorded.clone() {
             by_name.extend(record.names().map(|name| (name, host)));
         }

@@ -1,9 +1,8 @@
 //! Decides which nodes of a drill get which record.
 
-use std::collections::BTreeMap;
-
 use redrill_sim::scenario::{Cluster, NodeSpec};
 use redrill_sim::trace::NodeNumber;
+use rustc_hash::FxHashMap;
 
 use super::records::Record;
 
@@ -55,7 +54,7 @@ pub(super) fn assign(cluster: &Cluster, records: &[Record]) -> Vec<Host> {
 /// The hosts of a cluster. If two nodes have records with their names, they are two hosts even with the same address.
 fn hosts(cluster: &Cluster, records: &[Record]) -> Vec<Host> {
     let is_recorded = |name: &String| records.iter().any(|it| it.name.eq_ignore_ascii_case(name));
-    let (mut hosts, mut by_ip) = (Vec::<Host>::new(), BTreeMap::new());
+    let (mut hosts, mut by_ip) = (Vec::<Host>::new(), FxHashMap::default());
     for (number, node) in (0..).zip(&cluster.nodes) {
         let index = node.ip.map(|ip| *by_ip.entry(ip).or_insert(hosts.len()));
         match index.and_then(|index| hosts.get_mut(index)) {

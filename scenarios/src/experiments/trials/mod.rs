@@ -7,7 +7,6 @@
 mod choice;
 mod scale;
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,6 +15,7 @@ use redrill_reports::saved::{BadResults, check_version};
 use redrill_reports::search::{Line, Trial, Trials};
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, in_parallel};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
@@ -51,7 +51,7 @@ pub(super) struct Seeds {
 }
 
 /// Identifies a run.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Key {
     pub(super) line: usize,
     pub(super) value: String,
@@ -73,7 +73,7 @@ pub(super) struct Bench<'a> {
     watch: Watch<'a>,
     run: Run<'a>,
     journal: Option<Journal>,
-    finished: BTreeMap<Key, Trial>,
+    finished: FxHashMap<Key, Trial>,
 }
 
 /// The first line of `runs.ndjson`.

@@ -2,7 +2,6 @@
 //!
 //! A drill is written once. Its node-timeout and the times that follow from it are overrides, so that one command repeats a run.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use redrill_reports::measures::{Measures, Value};
@@ -16,6 +15,7 @@ use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::plan::Plan;
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Phase;
+use rustc_hash::FxHashMap;
 use toml::{Table, Value as Toml};
 
 use super::early_end::{Awaited, EarlyEnd};
@@ -42,7 +42,7 @@ pub(super) struct Drills {
     /// All its nodes have the same node-timeout, also after a restart.
     pub(super) layout: Layout,
     /// Reading a drill takes a good part of the time of a run.
-    read: Mutex<BTreeMap<(&'static str, u64), Scenario>>,
+    read: Mutex<FxHashMap<(&'static str, u64), Scenario>>,
 }
 
 /// The times of a drill that depend on its node-timeout.

@@ -1,6 +1,6 @@
 //! What still counts after a command with which an operator may break the promises of a cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_node::{Fact, RoleChange};
 use redrill_sim::checkers::{Check, Findings, Invariant, Violation};
@@ -9,6 +9,7 @@ use redrill_sim::operator::may_have_worked;
 use redrill_sim::scenario::commands::is_harmless;
 use redrill_sim::scenario::effects::Effect;
 use redrill_sim::trace::{Event, FaultKind, NodeNumber, Record, Trace};
+use rustc_hash::FxHashMap;
 
 use crate::hunt::alarm::defect_of;
 use crate::hunt::deployment::TAKES_ALL_SLOTS;
@@ -106,7 +107,7 @@ impl ForeignCommand {
 }
 
 fn shard_of(node: NodeNumber, trace: &Trace) -> BTreeSet<NodeNumber> {
-    let mut numbers: BTreeMap<_, NodeNumber> = trace
+    let mut numbers: FxHashMap<_, NodeNumber> = trace
         .header
         .nodes
         .iter()

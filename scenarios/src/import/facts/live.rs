@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, Slot};
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::lone_nodes::LoneNode;
@@ -156,7 +157,7 @@ impl RealCluster {
     fn contact(&self, expected: NodeId, mut answers: NodeAnswers) -> Contact {
         let list = answers.list.take().unwrap_or_default();
         let mut nodes = lists::printed_nodes(&list).unwrap_or_default();
-        let known: BTreeMap<_, _> = self.nodes.iter().map(|node| (node.id, node)).collect();
+        let known: FxHashMap<_, _> = self.nodes.iter().map(|node| (node.id, node)).collect();
         for node in &mut nodes {
             if let Some(same) = known.get(&node.id).filter(|same| same.slots == node.slots) {
                 node.slots = same.slots.clone();

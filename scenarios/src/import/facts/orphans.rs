@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use redrill_node::{Address, NodeFlags, NodeId, SavedNode, SlotSet};
+use rustc_hash::FxHashMap;
 
 use super::real_cluster::RealCluster;
 use super::unowned_slots;
@@ -29,7 +30,7 @@ impl Families {
     /// # Errors
     /// If lines seem to be missing.
     pub(crate) fn of(known: &RealCluster) -> Result<Self, ImportError> {
-        let by_id: BTreeMap<_, _> = known.nodes.iter().map(|node| (node.id, node)).collect();
+        let by_id: FxHashMap<_, _> = known.nodes.iter().map(|node| (node.id, node)).collect();
         let mut families = Self {
             nodes: Vec::new(),
             chained: BTreeMap::new(),
@@ -51,7 +52,11 @@ impl Families {
         Ok(families)
     }
 
-    fn find_master(&mut self, replica: &SavedNode, by_id: &BTreeMap<NodeId, &SavedNode>) -> NodeId {
+    fn find_master(
+        &mut self,
+        replica: &SavedNode,
+        by_id: &FxHashMap<NodeId, &SavedNode>,
+    ) -> NodeId {
         let mut way = vec![replica.id];
         let mut next = replica.replica_of;
         while let Some(id) = next.filter(|id| !way.contains(id)) {
@@ -137,7 +142,7 @@ fn is_replica(node: &SavedNode) -> bool {
 fn check_whole(
     known: &RealCluster,
     replica: &SavedNode,
-    by_id: &BTreeMap<NodeId, &SavedNode>,
+    by_id: &FxHashMap<NodeId, &SavedNode>,
 ) -> Result<(), ImportError> {
     match replica
         .replica_of

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Address, ServerVersion};
+use rustc_hash::FxHashMap;
 
 use super::settings::NodeSettings;
 
@@ -196,7 +197,7 @@ impl NodeAnswers {
     pub(crate) fn replicas(&self) -> impl Iterator<Item = ConnectedReplica<'_>> {
         let lines = (0..u16::MAX).map_while(|number| self.field(&format!("slave{number}")));
         lines.filter_map(|line| {
-            let fields: BTreeMap<&str, &str> = line
+            let fields: FxHashMap<&str, &str> = line
                 .split(',')
                 .filter_map(|field| field.split_once('='))
                 .collect();

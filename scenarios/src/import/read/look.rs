@@ -3,9 +3,8 @@
 //! The files are on other hosts, are large, and have users' data. So a script reads them there, and one line travels. It
 //! has the id from `nodes.conf`, so the operator need not name the node. A line that is cut lacks its last word.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{NodeId, SLOT_COUNT, Slot};
+use rustc_hash::FxHashMap;
 
 pub(crate) const SCRIPT: &str = include_str!("look.sh");
 
@@ -60,7 +59,7 @@ impl Position {
     }
 }
 
-struct Fields<'a>(BTreeMap<&'a str, &'a str>);
+struct Fields<'a>(FxHashMap<&'a str, &'a str>);
 
 impl Fields<'_> {
     fn number(&self, name: &str) -> Option<u64> {

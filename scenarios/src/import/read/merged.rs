@@ -1,11 +1,12 @@
 //! Makes one list of nodes from several: those of different nodes, or of different times.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::list_doubts::Doubt;
@@ -79,7 +80,7 @@ fn epoch_as_owner(node: &SavedNode) -> u64 {
 fn two_masters(views: &[View]) -> Option<Doubt> {
     let mut observers = BTreeSet::new();
     let newest = views.iter().filter(|view| observers.insert(view.myself));
-    let mut owners = BTreeMap::new();
+    let mut owners = FxHashMap::default();
     for node in newest.filter_map(|view| view.nodes.iter().find(|node| is_myself(node))) {
         if let Some(other) = node.slots.iter().find_map(|slot| owners.insert(slot, node)) {
             return Some(Doubt::TwoMasters([other, node].map(node_line::shown)));
@@ -240,7 +241,7 @@ struct Role {
     failure: NodeFlags,
 }
 
-fn roles(nodes: &[SavedNode]) -> BTreeMap<NodeId, Role> {
+fn roles(nodes: &[SavedNode]) -> FxHashMap<NodeId, Role> {
     let role = |node: &SavedNode| Role {
         master: node.replica_of,
         failure: node.flags & (NodeFlags::FAIL | NodeFlags::PFAIL),
@@ -248,7 +249,7 @@ fn roles(nodes: &[SavedNode]) -> BTreeMap<NodeId, Role> {
     nodes.iter().map(|node| (node.id, role(node))).collect()
 }
 
-fn slots(nodes: &[SavedNode]) -> BTreeMap<NodeId, &SlotSet> {
+fn slots(nodes: &[SavedNode]) -> FxHashMap<NodeId, &SlotSet> {
     nodes.iter().map(|node| (node.id, &*node.slots)).collect()
 }
 

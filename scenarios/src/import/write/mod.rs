@@ -10,9 +10,9 @@ mod pod_sections;
 mod toml_text;
 mod workload_section;
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use litemap::LiteMap;
 use redrill_node::{Engine, NodeId, ServerVersion, SlotRange};
 use redrill_reports::text::grouped;
 
@@ -151,7 +151,7 @@ impl ChosenSettings<'_> {
     fn notes(&self) -> Vec<String> {
         let nodes = &self.imported.nodes;
         // Often all nodes refuse the same.
-        let mut problems: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let mut problems: LiteMap<&str, Vec<&str>> = LiteMap::new();
         for named in nodes {
             for problem in self
                 .answers(named)

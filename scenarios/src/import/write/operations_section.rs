@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use redrill_node::Address;
+use rustc_hash::FxHashSet;
 use toml::{Table, Value};
 
 use super::toml_text::comment;
@@ -94,7 +95,7 @@ fn bus_ports(imported: &Imported<'_>) -> Option<Value> {
     // Nodes with different ports may share a host, and then no `cluster-port`.
     let have_one_port = addresses()
         .map(|(_, address)| address.port)
-        .collect::<BTreeSet<_>>()
+        .collect::<FxHashSet<_>>()
         .len()
         == 1;
     let ports = addresses().filter_map(|(name, address)| {

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use redrill_node::{Engine, ServerVersion};
 use redrill_reports::summary::ON_CLUSTER;
+use rustc_hash::FxHashSet;
 use toml::{Table, Value};
 
 use super::toml_text::quoted;
@@ -198,7 +199,7 @@ fn places(deployed: &Deployed, nodes: &[Value]) -> Vec<String> {
     let mut zones = Vec::from_iter(nodes.iter().map(|it| text(it, "zone").unwrap_or("a")));
     let real = Vec::from_iter((0..nodes.len()).map(|it| deployed.host(it)?.zone.as_deref()));
     let mut overrides = Vec::new();
-    let takes_zones = BTreeSet::from_iter(&zones).len() == 1 && real.iter().any(Option::is_some);
+    let takes_zones = FxHashSet::from_iter(&zones).len() == 1 && real.iter().any(Option::is_some);
     if takes_zones {
         zones = real.iter().map(|it| it.unwrap_or(zones::UNKNOWN)).collect();
         overrides.push(format!(

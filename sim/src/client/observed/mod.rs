@@ -12,11 +12,12 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::BytesMut;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{Reply, command_digest};
+use rustc_hash::FxHashMap;
 
 use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind, shown};
@@ -34,7 +35,7 @@ pub(crate) struct ObservedClient {
     client: ClientNumber,
     next_number: u32,
     /// Commands that have not succeeded yet, by their digest.
-    attempts: BTreeMap<u64, Attempts>,
+    attempts: FxHashMap<u64, Attempts>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -80,11 +81,11 @@ pub(crate) enum ClosedBy {
 }
 
 impl ObservedClient {
-    pub(crate) const fn new(client: ClientNumber) -> Self {
+    pub(crate) fn new(client: ClientNumber) -> Self {
         Self {
             client,
             next_number: 0,
-            attempts: BTreeMap::new(),
+            attempts: FxHashMap::default(),
         }
     }
 

@@ -4,10 +4,10 @@
 //! that all keys are read at one instant. If a world needs time, we remember how far each key has come.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 use crate::client::WrittenKey;
 use crate::client::slots::{ErrorReply, Slots};
@@ -33,7 +33,7 @@ const REDIRECTS: usize = 5;
 pub(super) struct KeyReader {
     keys: Vec<WrittenKey>,
     /// The keys that wait for a reply, by their digest.
-    pending: BTreeMap<u64, Attempt>,
+    pending: FxHashMap<u64, Attempt>,
     slots: Slots,
     addresses: Addresses,
     nodes: NodeNumber,
@@ -92,7 +92,7 @@ impl KeyReader {
     ) -> Self {
         Self {
             keys,
-            pending: BTreeMap::new(),
+            pending: FxHashMap::default(),
             slots: Slots::initial(nodes),
             addresses,
             nodes: nodes.len() as NodeNumber,

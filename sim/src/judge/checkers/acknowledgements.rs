@@ -17,9 +17,8 @@
 //!   5000 ms. It counts from the last run of its cron in the minority, which is shortly before its table shows a
 //!   majority again.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, StateReason};
+use rustc_hash::FxHashMap;
 
 use super::duties::{SAVE_US, TURN_US};
 use super::operation_groups::OperationGroups;
@@ -35,7 +34,7 @@ pub(super) struct Acknowledgements {
     healthy_version: Option<u64>,
     /// Writes that were executed against the rule, by digest, until we know whether they were
     /// acknowledged.
-    pending: BTreeMap<u64, Vec<SuspectWrite>>,
+    pending: FxHashMap<u64, Vec<SuspectWrite>>,
     groups: OperationGroups<Breach>,
 }
 
@@ -104,7 +103,7 @@ impl Acknowledgements {
         Self {
             nodes: vec![NodeDeadlines::default(); nodes],
             healthy_version: None,
-            pending: BTreeMap::new(),
+            pending: FxHashMap::default(),
             groups: OperationGroups::new(),
         }
     }

@@ -3,9 +3,8 @@
 //! The voter is a master with slots. The request is of its current epoch, and the candidate's master is FAIL, unless the
 //! request is forced. Before Valkey 8.1, it votes for the replicas of one master only once in two node-timeouts.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, NodeId, Quirk};
+use rustc_hash::FxHashMap;
 
 use super::duties::{Duties, TURN_US};
 use super::{Check, Checker, ClusterModel, Findings};
@@ -14,7 +13,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 #[derive(Default)]
 pub(super) struct Ballots {
     /// By voter and replaced master: when it read the last request that it granted.
-    granted_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    granted_us: FxHashMap<(NodeNumber, NodeNumber), u64>,
     /// We see the vote of a real server before its table. So its reason may be recorded after it.
     doubts: Duties<(NodeNumber, Doubt), TURN_US>,
 }

@@ -4,10 +4,11 @@
 //! (`clusterUpdateSlotsConfigWith`). We judge pings and UPDATE messages. A pong may end a handshake, and then its slots
 //! do not count.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind, Packet, SlotClaim, SlotMigration, SlotRange};
+use rustc_hash::FxHashMap;
 
 use super::duties::{Duties, Duty};
 use super::{Check, Checker, ClusterModel, Findings, describe_slots};
@@ -17,7 +18,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 pub(super) struct Claims {
     duties: Duties<Takeover>,
     /// By reader and sender, the highest config epoch in a header. An UPDATE counts only if its epoch is higher.
-    heard: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    heard: FxHashMap<(NodeNumber, NodeNumber), u64>,
     /// The current epoch with which each node started. It may have heard of all config epochs up to that one.
     started_with: LiteMap<NodeNumber, u64>,
     /// Up to Redis 7.2, a node ignores claims for a slot that it imports.

@@ -6,10 +6,9 @@
 //! Reads `VoteGranted` of the voters and `VoteReceived` of the candidate. A vote counts if both
 //! exist.
 
-use std::collections::BTreeMap;
-
 use litemap::LiteMap;
 use redrill_node::{Fact, FailoverKind};
+use rustc_hash::FxHashMap;
 
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
@@ -17,9 +16,9 @@ use crate::log::trace::{Event, NodeNumber, Record};
 #[derive(Default)]
 pub(super) struct Elections {
     /// The voters that granted a vote and the index of the record, by candidate and epoch.
-    granted: BTreeMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
+    granted: FxHashMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
     /// The voters whose vote the candidate counted, by candidate and epoch.
-    counted: BTreeMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
+    counted: FxHashMap<(NodeNumber, u64), Vec<(NodeNumber, usize)>>,
     won: LiteMap<u64, (NodeNumber, usize)>,
 }
 

@@ -2,9 +2,8 @@
 //!
 //! Otherwise voters refuse the first election, and the shard is down until the next one.
 
-use std::collections::BTreeMap;
-
 use redrill_node::Fact;
+use rustc_hash::FxHashMap;
 
 use super::duties::{Duties, TURN_US};
 use super::{Check, Checker, ClusterModel, Findings};
@@ -16,7 +15,7 @@ pub(super) struct FailMessages {
     to_believe: Duties<(NodeNumber, u64)>,
     to_send: Duties<NodeNumber, TURN_US>,
     /// When each node last sent a message about each failed one. Seen from outside, it can come before its mark.
-    sent_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    sent_us: FxHashMap<(NodeNumber, NodeNumber), u64>,
 }
 
 impl Checker for FailMessages {

@@ -17,6 +17,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Fact, FailCleared, FailureReport, Quirk};
+use rustc_hash::FxHashMap;
 
 use super::duties::SAVE_US;
 use super::{Check, Checker, ClusterModel, Findings, Violation};
@@ -28,7 +29,7 @@ pub(super) struct FailureMarks {
     /// The last report of each reporter, by the node that received it and the suspected node.
     reports: BTreeMap<(NodeNumber, NodeNumber), Vec<ReceivedReport>>,
     /// The last FAIL mark, by the node that has it and the failed node.
-    marks: BTreeMap<(NodeNumber, NodeNumber), KnownMark>,
+    marks: FxHashMap<(NodeNumber, NodeNumber), KnownMark>,
 }
 
 #[derive(Clone, Copy, Default)]

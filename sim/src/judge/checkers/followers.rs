@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use redrill_node::Fact;
+use rustc_hash::FxHashMap;
 
 use super::ClusterModel;
 use crate::log::contact::Pair;
@@ -19,7 +20,7 @@ pub(super) struct Followers {
     /// Since when a process has not run.
     stopped_us: LiteMap<NodeNumber, u64>,
     /// Since when a host has not reached the client port of a node.
-    cut_us: BTreeMap<Pair, u64>,
+    cut_us: FxHashMap<Pair, u64>,
 }
 
 impl Followers {

@@ -3,10 +3,9 @@
 //! An operator removes a node from all others, one after another. That only works because the first ones ignore what the
 //! last ones still say. A MEET brings the node back at any time, and a restart ends the ban.
 
-use std::collections::BTreeMap;
-
 use litemap::LiteMap;
 use redrill_node::{Fact, MessageKind};
+use rustc_hash::FxHashMap;
 
 use super::membership::BLACKLIST_US;
 use super::{Check, Checker, ClusterModel, Findings};
@@ -18,7 +17,7 @@ const ROUNDING_US: u64 = 2_000_000;
 #[derive(Default)]
 pub(super) struct ForgottenNodes {
     /// By node and peer: when it removed the peer.
-    removed_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    removed_us: FxHashMap<(NodeNumber, NodeNumber), u64>,
     /// When each node last read a MEET.
     met_us: LiteMap<NodeNumber, u64>,
 }

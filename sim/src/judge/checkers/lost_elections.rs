@@ -9,10 +9,11 @@
 //! Reads `ElectionStarted`, `PeerConfigEpoch` and `VoteRefused`. A message can be late while links are slow or
 //! recover, and then nothing is reported.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_node::{Fact, Quirk, SlotChange, SlotRange, VoteRefusal};
+use rustc_hash::FxHashMap;
 
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, Header, NodeNumber, Record};
@@ -31,7 +32,7 @@ pub(super) struct LostElections {
     /// By candidate, those that wait for votes.
     running: LiteMap<NodeNumber, Election>,
     /// By voter and candidate, the last refusal because of an old config epoch: the slot, that epoch, and when, µs.
-    refusals: BTreeMap<(NodeNumber, NodeNumber), (u16, u64, u64)>,
+    refusals: FxHashMap<(NodeNumber, NodeNumber), (u16, u64, u64)>,
     /// Slots that `CLUSTER SETSLOT` gave to another master. A voter may know this owner only by its old config epoch, and a
     /// candidate ignores an UPDATE with an epoch that it knows.
     assigned: BTreeSet<u16>,
@@ -56,7 +57,7 @@ impl LostElections {
             restarts: all_have(Quirk::ClaimResetsElection),
             explains: all_have(Quirk::RefusalSendsUpdate),
             running: LiteMap::new(),
-            refusals: BTreeMap::new(),
+            refusals: FxHashMap::default(),
             assigned: BTreeSet::new(),
         }
     }

@@ -6,9 +6,10 @@
 //!
 //! A node may not join in any other way.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_node::Quirk;
+use rustc_hash::FxHashMap;
 
 use super::ClusterModel;
 use crate::log::trace::{Header, NodeInfo, NodeNumber};
@@ -31,9 +32,9 @@ pub(super) struct Membership {
     /// [`crate::state::NodeState::is_outside`] for each moment of a log.
     pub(super) outside: BTreeSet<NodeNumber>,
     /// When a node had to forget another one. `None`: every node, because gossip spreads it.
-    forgotten: BTreeMap<(Option<NodeNumber>, NodeNumber), u64>,
+    forgotten: FxHashMap<(Option<NodeNumber>, NodeNumber), u64>,
     /// The same for the node that got the command.
-    told_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    told_us: FxHashMap<(NodeNumber, NodeNumber), u64>,
     /// Nodes that operators joined by `CLUSTER MEET`.
     invited: Vec<(NodeNumber, NodeNumber)>,
     /// Nodes that were reset, and that their old peers may invite again.
@@ -61,8 +62,8 @@ impl Membership {
             claimants: Vec::new(),
             spares: Vec::new(),
             outside: BTreeSet::new(),
-            forgotten: BTreeMap::new(),
-            told_us: BTreeMap::new(),
+            forgotten: FxHashMap::default(),
+            told_us: FxHashMap::default(),
             invited: Vec::new(),
             reset: Vec::new(),
             old_peers: Vec::new(),

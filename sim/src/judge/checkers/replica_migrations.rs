@@ -2,8 +2,6 @@
 //!
 //! Each replica decides from its own table (`clusterHandleSlaveMigration`), so we repeat the decision with that table.
 
-use std::collections::BTreeMap;
-
 use litemap::LiteMap;
 use redrill_node::{Fact, RoleChange};
 
@@ -132,8 +130,8 @@ fn decide(
 }
 
 /// The replicas of each master that has any and is not FAIL.
-fn shards(view: &ClusterView) -> BTreeMap<NodeNumber, Vec<NodeNumber>> {
-    let mut shards: BTreeMap<_, Vec<_>> = BTreeMap::new();
+fn shards(view: &ClusterView) -> LiteMap<NodeNumber, Vec<NodeNumber>> {
+    let mut shards: LiteMap<_, Vec<_>> = LiteMap::new();
     for replica in view.known() {
         let is_up = |it: &NodeNumber| view.peer(*it).replica_of.is_none() && !view.peer(*it).failed;
         if let Some(master) = view.peer(replica).replica_of.filter(is_up) {

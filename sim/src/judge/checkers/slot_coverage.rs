@@ -10,9 +10,8 @@
 
 #![allow(deprecated, reason = "this file fills the deprecated fields")]
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, SLOT_COUNT, SlotRange};
+use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
@@ -64,7 +63,7 @@ impl SlotCoverage {
     pub fn coverage_gap_us(&self) -> u64 {
         // A gap continues another one if the new master refuses writes from its first moment on. By end: the gaps so far,
         // each with the start of the first one that it continues.
-        let mut ended: BTreeMap<u64, Vec<(u64, &UnservedSlots)>> = BTreeMap::new();
+        let mut ended: FxHashMap<u64, Vec<(u64, &UnservedSlots)>> = FxHashMap::default();
         let mut longest_us = 0;
         for gap in &self.unserved {
             let before = ended.get(&gap.from_us).into_iter().flatten();

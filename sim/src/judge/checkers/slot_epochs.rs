@@ -8,9 +8,8 @@
 //! Reads `ElectionStarted` and `VoteGranted`. Each vote is checked, whether the candidate wins or
 //! not.
 
-use std::collections::BTreeMap;
-
 use redrill_node::Fact;
+use rustc_hash::FxHashMap;
 
 use super::slot_map::describe_slots;
 use super::{Check, Checker, ClusterModel, Findings};
@@ -19,7 +18,7 @@ use crate::log::trace::{Event, NodeNumber, Record};
 #[derive(Default)]
 pub(super) struct SlotEpochs {
     /// The index of each `ElectionStarted`, by candidate and epoch.
-    elections: BTreeMap<(NodeNumber, u64), usize>,
+    elections: FxHashMap<(NodeNumber, u64), usize>,
 }
 
 impl Checker for SlotEpochs {

@@ -3,9 +3,8 @@
 //! Otherwise a master that cannot reach its successor accepts writes for good. An UPDATE needs the connection that the
 //! node has opened itself, so we count pongs, which nearly always arrive there.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, MessageKind, SlotClaim};
+use rustc_hash::FxHashMap;
 
 use super::{Check, Checker, ClusterModel, Findings};
 use crate::log::trace::{Event, NodeNumber, Record};
@@ -16,7 +15,7 @@ const PONGS: usize = 4;
 #[derive(Default)]
 pub(super) struct Updates {
     /// By reader and sender: the times of the pongs with an old claim since the last UPDATE.
-    stale: BTreeMap<(NodeNumber, NodeNumber), Vec<u64>>,
+    stale: FxHashMap<(NodeNumber, NodeNumber), Vec<u64>>,
 }
 
 impl Checker for Updates {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{NodeId, SlotRange};
+use rustc_hash::FxHashMap;
 
 use super::{Link, Member, Missing, Process, Quorum, Role, State};
 use crate::log::state::{ClusterState, NodeState};
@@ -14,7 +15,7 @@ impl State {
     pub fn of_run(recorded: &ClusterState) -> Self {
         let lost = recorded.lost_masters();
         let running = recorded.running();
-        let mut indices: BTreeMap<NodeId, usize> = running
+        let mut indices: FxHashMap<NodeId, usize> = running
             .map(|(number, node)| (node.id, number.into()))
             .collect();
         indices.extend(lost.keys().copied().zip(recorded.nodes.len()..));
@@ -37,7 +38,7 @@ impl State {
     }
 }
 
-fn member(node: &NodeState, indices: &BTreeMap<NodeId, usize>) -> Member {
+fn member(node: &NodeState, indices: &FxHashMap<NodeId, usize>) -> Member {
     let role = match node.replica_of.and_then(|master| indices.get(&master)) {
         Some(master) => Role::ReplicaOf(*master),
         None if node.slots.is_empty() => Role::Idle,

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rustc_hash::{FxHashMap, FxHashSet};
+
 use crate::judge::checkers::LossLedger;
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::trace::{DataEvent, Event, Evidence, NodeNumber, ProcessChange, Trace};
@@ -40,14 +42,14 @@ pub fn fates<'a>(trace: &'a Trace, ledger: &LossLedger) -> Vec<Fate<'a>> {
     } else {
         Executed::Unknown
     };
-    let lost = BTreeSet::from_iter(
+    let lost = FxHashSet::from_iter(
         ledger
             .lost
             .iter()
             .map(|it| (it.client, it.write, it.acknowledged_us)),
     );
-    let (mut fates, mut ends) = (Vec::new(), BTreeSet::new());
-    let mut executions: BTreeMap<(NodeNumber, u64), Vec<u64>> = BTreeMap::new();
+    let (mut fates, mut ends) = (Vec::new(), FxHashSet::default());
+    let mut executions: FxHashMap<(NodeNumber, u64), Vec<u64>> = FxHashMap::default();
     for record in &trace.records {
         if let Event::Attempt(attempt) = &record.event {
             let write = attempt.write.zip(attempt.ended_us);

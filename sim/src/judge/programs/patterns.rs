@@ -8,6 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use litemap::LiteMap;
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use crate::log::attempt::{Attempt, Purpose, constant_part};
@@ -27,7 +29,7 @@ pub struct Pattern<'a>([&'a str; PARTS]);
 /// The patterns of all programs in a run.
 #[derive(Clone, Debug, Default)]
 pub struct Patterns {
-    by_command: BTreeMap<String, Families>,
+    by_command: FxHashMap<String, Families>,
 }
 
 /// The patterns of one command. A family is those with the same first word.
@@ -35,7 +37,7 @@ pub struct Patterns {
 struct Families {
     /// The second words that follow a name, as `cart` does in `ann:cart`.
     after_names: BTreeSet<String>,
-    by_first_word: BTreeMap<String, Vocabulary>,
+    by_first_word: FxHashMap<String, Vocabulary>,
 }
 
 /// For each position, the parts that are kept.
@@ -45,7 +47,7 @@ impl Patterns {
     /// Leaves out the commands with which programs check their data after the drill.
     #[must_use]
     pub fn learn(records: &[Record]) -> Self {
-        let mut seen = BTreeMap::<&str, BTreeSet<Pattern<'_>>>::new();
+        let mut seen = LiteMap::<&str, BTreeSet<Pattern<'_>>>::new();
         for record in records
             .iter()
             .take_while(|record| !record.event.begins(Phase::Audit))
@@ -80,7 +82,7 @@ impl Patterns {
 impl Families {
     fn learn(wholes: &BTreeSet<Pattern<'_>>) -> Self {
         let after_names = words_after_names(wholes);
-        let mut families = BTreeMap::<&str, Vec<Pattern<'_>>>::new();
+        let mut families = LiteMap::<&str, Vec<Pattern<'_>>>::new();
         for whole in wholes {
             let whole = whole.without_name(&after_names);
             families.entry(whole.first_word()).or_default().push(whole);

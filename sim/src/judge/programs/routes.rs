@@ -1,7 +1,6 @@
 //! Which slots a program wanted when its connect failed: those of the shards for which it was using that node.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::SlotRange;
 use tiny_sort::stable::sort_by_key;
 
@@ -14,7 +13,7 @@ use crate::log::trace::{ClientNumber, NodeNumber};
 pub struct Routes {
     /// Ordered by slot.
     shards: Vec<(SlotRange, NodeNumber)>,
-    routes: BTreeMap<Usage, Route>,
+    routes: LiteMap<Usage, Route>,
 }
 
 /// The reads or the writes of a program in one shard.
@@ -52,7 +51,7 @@ impl Routes {
         };
         let mut shards = Vec::from_iter(nodes.zip(0..).flat_map(of_node));
         sort_by_key(&mut shards, |it| it.0.first);
-        let routes = BTreeMap::new();
+        let routes = LiteMap::new();
         Self { shards, routes }
     }
 

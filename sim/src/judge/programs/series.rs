@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::rhythm::{JITTER_US, Rhythm};
@@ -97,7 +98,7 @@ pub(super) struct Times {
 pub(super) struct AllSeries<'a> {
     pub(super) by_kind: BTreeMap<Kind<'a>, Series<'a>>,
     /// The index of the last work that was served, by shard.
-    worked: BTreeMap<Option<NodeNumber>, usize>,
+    worked: LiteMap<Option<NodeNumber>, usize>,
     /// The same for any attempt.
     reached: Option<usize>,
 }

@@ -10,6 +10,9 @@ mod reach;
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
+use rustc_hash::FxHashMap;
+
 pub use distribution::Distribution;
 
 use crate::machine::rng::{Purpose, Streams, draw, unit};
@@ -67,25 +70,25 @@ pub struct Network {
     segment_bytes_between_zones: u32,
     bandwidth_bytes_per_s: Option<u64>,
     /// When each link has sent what it was given; only used with a bandwidth.
-    busy_until_us: BTreeMap<(HostNumber, HostNumber), u64>,
+    busy_until_us: FxHashMap<(HostNumber, HostNumber), u64>,
     /// How many faults cut each link. A link is a pair of sender and receiver.
     cuts: BTreeMap<(HostNumber, HostNumber), u16>,
     /// What degrades each link, by fault.
-    degraded: BTreeMap<(HostNumber, HostNumber), BTreeMap<FaultNumber, Degradation>>,
+    degraded: BTreeMap<(HostNumber, HostNumber), LiteMap<FaultNumber, Degradation>>,
     /// Faults that affect only connections to one port. Empty in most runs.
     routes: BTreeMap<Route, RouteFaults>,
     /// The largest payload that passes a link, by fault.
     segment_limits: BTreeMap<((HostNumber, HostNumber), FaultNumber), u32>,
     powered_off: Vec<bool>,
     /// Links that behave as measured on a real network, instead of by `distributions`.
-    measured: BTreeMap<(HostNumber, HostNumber), MeasuredLink>,
+    measured: FxHashMap<(HostNumber, HostNumber), MeasuredLink>,
 }
 
 /// The faults of one connection between two hosts.
 #[derive(Clone, Debug, Default)]
 struct RouteFaults {
     cuts: u16,
-    degraded: BTreeMap<FaultNumber, Degradation>,
+    degraded: LiteMap<FaultNumber, Degradation>,
 }
 
 /// How a link behaved in a measurement.
@@ -148,13 +151,13 @@ impl Network {
             segment_bytes: links.mss_bytes.max(1),
             segment_bytes_between_zones: links.mss_between_zones_bytes.max(1),
             bandwidth_bytes_per_s: links.bandwidth_bytes_per_s,
-            busy_until_us: BTreeMap::new(),
+            busy_until_us: FxHashMap::default(),
             cuts: BTreeMap::new(),
             degraded: BTreeMap::new(),
             routes: BTreeMap::new(),
             segment_limits: BTreeMap::new(),
             powered_off,
-            measured: BTreeMap::new(),
+            measured: FxHashMap::default(),
         }
     }
 
@@ -400,7 +403,7 @@ impl Network {
             return sum([]);
         }
         let faults = self.degraded.get(&(from, to));
-        sum(faults.into_iter().flat_map(BTreeMap::values))
+        sum(faults.into_iter().flat_map(LiteMap::values))
     }
 }
 

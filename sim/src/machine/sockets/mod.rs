@@ -9,11 +9,12 @@ mod stream;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
 
 use bytes::{Buf, BytesMut};
 use redrill_tracer::TcpOptions;
+use rustc_hash::FxHashMap;
 use slab::Slab;
 
 use super::network::{HostNumber, Network, Route};
@@ -27,7 +28,7 @@ pub(crate) struct Sockets<Owner> {
     pub(crate) network: Network,
     connections: Slab<Entry<Owner>>,
     due: BTreeSet<(u64, usize)>,
-    listeners: BTreeMap<(HostNumber, u16), Listener<Owner>>,
+    listeners: FxHashMap<(HostNumber, u16), Listener<Owner>>,
     news: VecDeque<News<Owner>>,
     opened: u64,
 }
@@ -96,7 +97,7 @@ impl<Owner: Copy> Sockets<Owner> {
             network,
             connections: Slab::new(),
             due: BTreeSet::new(),
-            listeners: BTreeMap::new(),
+            listeners: FxHashMap::default(),
             news: VecDeque::new(),
             opened: 0,
         }

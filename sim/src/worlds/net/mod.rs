@@ -3,7 +3,7 @@
 
 mod addresses;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 use std::task::Poll;
 
@@ -11,6 +11,7 @@ pub(super) use addresses::AddressBook;
 use bytes::BytesMut;
 use redrill_node::formats::resp::{ReplyDecoder, encode_command};
 use redrill_node::{CommandLine, Reply};
+use rustc_hash::FxHashMap;
 
 use super::clients::{Caller, Clients, Timer, Transport};
 use crate::log::trace::ProcessChange;
@@ -29,7 +30,7 @@ pub(super) struct Net<Owner> {
     pub(super) addresses: AddressBook,
     /// Gives the bytes of our commands. Real servers may know a command by another name.
     pub(super) encode: Encode,
-    connections: BTreeMap<Caller, Connection>,
+    connections: FxHashMap<Caller, Connection>,
     timers: BTreeSet<(u64, Timer)>,
 }
 
@@ -47,7 +48,7 @@ impl<Owner: Copy + From<Caller>> Net<Owner> {
             sockets: Sockets::new(network),
             addresses,
             encode: Box::new(|command, bytes| encode_command(command, bytes)),
-            connections: BTreeMap::new(),
+            connections: FxHashMap::default(),
             timers: BTreeSet::new(),
         }
     }

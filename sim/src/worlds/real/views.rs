@@ -3,9 +3,9 @@
 //! Clients route by the first two, and all other checks read only the third. The three answers are of the same moment, so
 //! the comparison needs no model of the protocol.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use redrill_node::{NodeFlags, NodeId, Reply, SLOT_BYTES, SavedNode, SlotRange, SlotSet};
+use rustc_hash::FxHashMap;
 
 use super::observer::History;
 use crate::judge::checkers::describe_slots;
@@ -26,7 +26,7 @@ pub(super) fn are_safe(nodes: &[SavedNode]) -> bool {
 }
 
 pub(super) fn has_circle(nodes: &[SavedNode]) -> bool {
-    let masters = BTreeMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
+    let masters = FxHashMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
     nodes.iter().any(|node| {
         let mut chain = std::iter::successors(node.replica_of, |it| *masters.get(it)?);
         chain.nth(nodes.len()).is_some()
@@ -115,8 +115,8 @@ fn stale_node(
     let members = members
         .filter_map(|it| items(field(it, "nodes")?))
         .flatten();
-    let members = BTreeMap::from_iter(members.filter_map(|it| Some((id(field(it, "id")?)?, it))));
-    let masters = BTreeMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
+    let members = FxHashMap::from_iter(members.filter_map(|it| Some((id(field(it, "id")?)?, it))));
+    let masters = FxHashMap::from_iter(nodes.iter().map(|it| (it.id, it.replica_of)));
     let stale = |entry: &Reply, master: NodeId| {
         let [endpoint, port, node, ..] = items(entry)? else {
             return None;
@@ -164,7 +164,7 @@ pub(super) fn misplaced_node(
     let alive = nodes
         .iter()
         .filter(|it| !it.flags.contains(NodeFlags::FAIL));
-    let mut masters = BTreeMap::new();
+    let mut masters = FxHashMap::default();
     for node in alive {
         let shard = shard_of(node.id)?;
         if let Some(master) = node.replica_of.filter(|it| shard_of(*it) != Some(shard)) {
@@ -220,8 +220,8 @@ impl Shard {
 }
 
 /// Each entry has the first slot, the last slot, and the master as address, port and id.
-fn owners_in(slots: &Reply) -> Option<BTreeMap<NodeId, SlotSet>> {
-    let mut owners: BTreeMap<NodeId, SlotSet> = BTreeMap::new();
+fn owners_in(slots: &Reply) -> Option<LiteMap<NodeId, SlotSet>> {
+    let mut owners: LiteMap<NodeId, SlotSet> = LiteMap::new();
     for entry in items(slots)? {
         let [first, last, master, ..] = items(entry)? else {
             return None;

@@ -4,7 +4,6 @@
 //! `exec` and `SCM_RIGHTS` do to descriptors. We have the other end, which hangs up when the last descriptor is closed.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::fs::{FileTypeExt, MetadataExt};
@@ -14,6 +13,7 @@ use std::rc::{Rc, Weak};
 use std::{fs, io};
 
 use litemap::LiteMap;
+use rustc_hash::FxHashMap;
 
 use super::call::{Answer, Call, Outcome, returns};
 use super::calls::epoll::{Epoll, WatchKey};
@@ -46,7 +46,7 @@ pub(super) struct Objects {
     listener: UnixListener,
     hangups: Hangups,
     placeholders: LiteMap<ObjectId, Placeholder>,
-    by_inode: BTreeMap<u64, ObjectId>,
+    by_inode: FxHashMap<u64, ObjectId>,
     last: ObjectId,
     pub(super) changes: u64,
     /// Whether a descriptor was closed since we last looked for hangups.
@@ -74,7 +74,7 @@ impl Objects {
             listener,
             hangups: Hangups::new()?,
             placeholders: LiteMap::new(),
-            by_inode: BTreeMap::new(),
+            by_inode: FxHashMap::default(),
             last: 0,
             changes: 0,
             may_be_unused: false,

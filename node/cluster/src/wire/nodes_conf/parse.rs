@@ -1,9 +1,10 @@
 //! The parser for `nodes.conf` (`clusterLoadConfig`).
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
 
 use super::error::{CUT_OFF, DAMAGED, NodesConfError, WHOLE};
 use super::{FLAG_NAMES, SavedNode, SavedState};
@@ -242,7 +243,7 @@ fn epochs(line: &Line<'_>) -> Result<(u64, u64), NodesConfError> {
 #[derive(Default)]
 struct Table {
     nodes: Vec<SavedNode>,
-    lines: BTreeMap<NodeId, usize>,
+    lines: FxHashMap<NodeId, usize>,
     myself: Option<usize>,
     owned: SlotSet,
 }

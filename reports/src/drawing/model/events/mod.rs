@@ -3,9 +3,8 @@
 
 mod facts;
 
-use std::collections::BTreeMap;
-
 use facts::fact_line;
+use litemap::LiteMap;
 use redrill_node::LogLevel;
 use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
@@ -224,7 +223,7 @@ pub(super) fn lines(trace: &Trace, names: &NodeLookup<'_>, faults: &[FaultBand])
     let mut reader = Reader {
         names,
         faults,
-        weather: BTreeMap::new(),
+        weather: LiteMap::new(),
     };
     let is_printed = |record: &Record| matches!(record.event, Event::Printed { .. });
     let mut to_print = trace.records.iter().filter(|it| is_printed(it)).count();
@@ -256,7 +255,7 @@ struct Reader<'a> {
     /// The steps of the drill, and the weather that has consequences.
     faults: &'a [FaultBand],
     /// The active weather: its description and the nodes that it pauses.
-    weather: BTreeMap<u32, (&'a str, &'a [NodeNumber])>,
+    weather: LiteMap<u32, (&'a str, &'a [NodeNumber])>,
 }
 
 impl<'a> Reader<'a> {

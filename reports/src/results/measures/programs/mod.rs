@@ -5,12 +5,12 @@ mod repeated;
 mod verdict;
 
 use std::cell::LazyCell;
-use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
+use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
 pub use self::problem::{Problem, ProblemKind};
@@ -360,7 +360,7 @@ impl Program<'_> {
         let attempts = self.fates.iter().map(|fate| fate.attempt);
         let work = attempts.filter(|attempt| attempt.purpose == Purpose::Work);
         let succeeded = work.clone().filter(|attempt| attempt.end == End::Succeeded);
-        let working: BTreeSet<_> = succeeded.map(|attempt| &attempt.command).collect();
+        let working: FxHashSet<_> = succeeded.map(|attempt| &attempt.command).collect();
         let mut rejected = work
             .filter(|attempt| attempt.end == End::Rejected && !working.contains(&attempt.command));
         rejected.find_map(|attempt| {

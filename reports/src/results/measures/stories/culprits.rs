@@ -1,9 +1,8 @@
 //! The faults and the nodes that the story of an outage names.
 
-use std::collections::BTreeSet;
-
 use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{FaultKind, NodeNumber};
+use rustc_hash::FxHashSet;
 
 use super::Group;
 use super::course::Ending;
@@ -40,7 +39,7 @@ impl Group<'_> {
             self.withheld_votes()
                 .filter_map(|voter| self.history.link_fault(voter, outage.measured())),
         );
-        let mut seen = BTreeSet::new();
+        let mut seen = FxHashSet::default();
         all.retain(|fault| seen.insert(fault.record));
         all.truncate(MOST_FAULTS);
         all

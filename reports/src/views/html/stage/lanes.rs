@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::trace::{FaultKind, FaultSource, NodeNumber, Trace};
+use rustc_hash::FxHashSet;
 use serde::Serialize;
 
 use super::seats::Seats;
@@ -232,7 +233,7 @@ fn parts(
                     "{} of them: {words}",
                     alike
                         .map(|outage| outage.shard)
-                        .collect::<BTreeSet<_>>()
+                        .collect::<FxHashSet<_>>()
                         .len()
                 )
             } else if slots < history.slots.count_of_shard(outage.shard, from) {

@@ -7,6 +7,7 @@ use litemap::LiteMap;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::trace::{Evidence, Header, NodeNumber, Record};
+use rustc_hash::FxHashMap;
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
@@ -160,7 +161,7 @@ impl Network {
             .union(&self.client)
             .filter(|(from, to)| is_own(*from) && is_own(*to))
             .collect();
-        let mut degrees: BTreeMap<u16, usize> = BTreeMap::new();
+        let mut degrees: FxHashMap<u16, usize> = FxHashMap::default();
         for host in lost.iter().flat_map(|(from, to)| [*from, *to]) {
             *degrees.entry(host).or_default() += 1;
         }

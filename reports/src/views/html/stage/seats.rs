@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use redrill_sim::trace::{Header, NodeNumber};
+use rustc_hash::FxHashSet;
 
 use super::grid::{Grid, Place, Row};
 use crate::drawing::model::Model;
@@ -168,7 +169,7 @@ fn places(header: &Header, hosts: &[Option<String>]) -> Vec<Place> {
         .iter()
         .map(|node| node.address.rsplit_once(':').map_or("", |(host, _)| host))
         .collect();
-    let different = addresses.iter().collect::<BTreeSet<_>>().len();
+    let different = addresses.iter().collect::<FxHashSet<_>>().len();
     let shows_hosts = 1 < different && different < addresses.len();
     let places = header.nodes.iter().enumerate().map(|(index, node)| Place {
         zone: zone_name(header, node.zone).to_owned(),

@@ -7,6 +7,7 @@ mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use litemap::LiteMap;
 use redrill_sim::scenario::deployment::Supervisor;
 
 use super::shell::{COLUMNS, folded, quoted};
@@ -119,10 +120,10 @@ fn labels(set: &Supervisor) -> BTreeMap<&str, &str> {
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 
 /// For each label, the values that select the pods of these sets.
-fn requirements(sets: &[&Supervisor]) -> BTreeMap<String, BTreeSet<String>> {
+fn requirements(sets: &[&Supervisor]) -> LiteMap<String, BTreeSet<String>> {
     let all = Vec::from_iter(sets.iter().map(|it| labels(it)));
     let have_same_keys = all.windows(2).all(|it| it[0].keys().eq(it[1].keys()));
-    let mut values: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    let mut values: LiteMap<String, BTreeSet<String>> = LiteMap::new();
     for (key, value) in all.into_iter().flatten().filter(|_| have_same_keys) {
         values.entry(key.into()).or_default().insert(value.into());
     }

@@ -1,6 +1,6 @@
 //! The conditions of known bugs in the facts of a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_node::{Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotSet};
@@ -9,6 +9,7 @@ use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
 use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
+use rustc_hash::FxHashMap;
 
 use super::clues::Clue;
 use super::scene::{Scene, has_logged};
@@ -229,7 +230,7 @@ pub(super) fn has_just_got_slot(scene: &Scene<'_>) -> bool {
 /// Whether the new owner has heard of a higher config epoch of its master since it last asked for votes.
 pub(super) fn was_outbid(scene: &Scene<'_>) -> bool {
     let nodes = &scene.violation.nodes;
-    let mut raised = BTreeMap::new();
+    let mut raised = FxHashMap::default();
     for (_, node, fact) in scene.facts().rev() {
         if [nodes.first(), nodes.last()] != [Some(&node); 2] {
             continue;

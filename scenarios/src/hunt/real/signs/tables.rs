@@ -1,9 +1,10 @@
 //! What the node tables of real servers have at the end of an event log.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_node::{EpochChange, Fact, NodeId, RoleChange};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
+use rustc_hash::FxHashMap;
 
 fn facts(records: &[Record]) -> impl Iterator<Item = (NodeNumber, &Fact)> {
     records.iter().filter_map(|record| {
@@ -21,7 +22,7 @@ pub(super) fn is_hard_reset(fact: &Fact) -> bool {
 /// The replicas that became masters because another node said so. They go on replicating. That shows it also if they were
 /// replicas for too short a time to be seen.
 pub(super) fn promoted_by_report(records: &[Record]) -> BTreeSet<NodeNumber> {
-    let mut is_master = BTreeMap::new();
+    let mut is_master = FxHashMap::default();
     let mut promoted = BTreeSet::new();
     for (node, fact) in facts(records) {
         if let Fact::Role { replica_of, why } = fact {
@@ -42,7 +43,7 @@ pub(super) fn promoted_by_report(records: &[Record]) -> BTreeSet<NodeNumber> {
 
 /// Whether a node has seen that its master became a replica, and still replicates it.
 pub(super) fn stays_with_demoted_master(records: &[Record]) -> bool {
-    let mut masters = BTreeMap::new();
+    let mut masters = FxHashMap::default();
     let mut known_replicas = BTreeSet::new();
     let mut staying = BTreeSet::new();
     for (node, fact) in facts(records) {

@@ -3,9 +3,10 @@
 //! It also writes `dir`, `port` and `cluster-config-file`. If two nodes read one file, one of them then starts in the
 //! folder of the other, and takes its node id.
 
-use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
+
+use rustc_hash::FxHashSet;
 
 use super::gaps::Gap;
 use crate::drill::operations::ConfigFile;
@@ -53,7 +54,7 @@ impl RealCluster {
     }
 
     fn has_shared_file(&self) -> bool {
-        let mut seen = BTreeSet::new();
+        let mut seen = FxHashSet::default();
         self.config_files()
             .any(|(host, path)| host.is_some() && !seen.insert((host, path)))
     }

@@ -1,12 +1,12 @@
 //! What a file says about the nodes of one cluster, as keys of a drill and in words. It has no secret any more.
 
-use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::net::IpAddr;
 
 use indexmap::{IndexMap, IndexSet};
 use redrill_node::ServerVersion;
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use rustc_hash::FxHashSet;
 use serde_json::Value;
 use tiny_sort::stable::sort_by_key;
 
@@ -218,8 +218,8 @@ impl Deployed {
             format!("{count} {what}{}", if count == 1 { "" } else { "s" })
         };
         let hosts = || (0..self.pods.len()).filter_map(|it| self.host(it));
-        let names = BTreeSet::from_iter(hosts().map(|it| &it.name)).len();
-        let zones = BTreeSet::from_iter(hosts().filter_map(|it| it.zone.as_ref())).len();
+        let names = FxHashSet::from_iter(hosts().map(|it| &it.name)).len();
+        let zones = FxHashSet::from_iter(hosts().filter_map(|it| it.zone.as_ref())).len();
         let parts = [
             Some(format!(
                 "From {}: {}",

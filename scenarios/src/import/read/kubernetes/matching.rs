@@ -1,9 +1,9 @@
 //! Finds the pod of each node.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
+use rustc_hash::FxHashSet;
 use serde_json::Value;
 
 use super::access;
@@ -59,7 +59,7 @@ pub(super) fn pods_of(members: &[Member<'_>], pods: &[Pod<'_>]) -> Vec<Option<us
 /// own line of `CLUSTER NODES`, and a pod that is pending has none. Returns that pod.
 pub(super) fn pair_the_rest(found: &mut [Option<usize>], pods: &[Pod<'_>]) -> Option<usize> {
     let set_of = |pod: usize| Some((pods[pod].namespace, pods[pod].owner?));
-    let sets = BTreeSet::from_iter(found.iter().flatten().filter_map(|it| set_of(*it)));
+    let sets = FxHashSet::from_iter(found.iter().flatten().filter_map(|it| set_of(*it)));
     let is_left = |pod: &usize| {
         set_of(*pod).is_some_and(|it| sets.contains(&it)) && !found.contains(&Some(*pod))
     };

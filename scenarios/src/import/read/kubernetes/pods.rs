@@ -1,10 +1,11 @@
 //! The pods of a file, also those that a StatefulSet would create, and the container of the server in each.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use redrill_node::{Engine, ServerVersion};
 use redrill_sim::limits::NODES;
+use rustc_hash::FxHashSet;
 use serde_json::Value;
 
 use super::object::{Fields, named};
@@ -63,7 +64,7 @@ pub(crate) fn all(objects: &[Value]) -> Vec<Pod<'_>> {
         }
     });
     let mut pods = BTreeMap::from_iter(real.map(|it| (it.order(), it)));
-    let have_pods = BTreeSet::from_iter(pods.values().map(|it| (it.namespace, it.owner)));
+    let have_pods = FxHashSet::from_iter(pods.values().map(|it| (it.namespace, it.owner)));
     let planned = sets.iter().flat_map(|set| {
         let (first, count) = (
             set.number("spec.ordinals.start"),

@@ -1,8 +1,9 @@
 //! What a probe checks. We know a few forms of commands exactly, and any other is unknown.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use redrill_sim::scenario::deployment::Check;
+use rustc_hash::FxHashMap;
 use serde_json::Value;
 
 use super::call::Call;
@@ -123,7 +124,7 @@ fn recognized(pod: &Pod<'_>, script: &Script) -> Option<Vec<Check>> {
 
 struct Reader<'a> {
     pod: &'a Pod<'a>,
-    variables: BTreeMap<&'a str, &'a str>,
+    variables: FxHashMap<&'a str, &'a str>,
 }
 
 impl Reader<'_> {

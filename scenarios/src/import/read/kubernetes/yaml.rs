@@ -2,8 +2,7 @@
 //!
 //! We build the values from the parser's events, so that we can limit the depth and the copies that aliases make.
 
-use std::collections::BTreeMap;
-
+use rustc_hash::FxHashMap;
 use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::{Map, Value};
 
@@ -37,7 +36,7 @@ struct Open {
 struct Builder {
     documents: Vec<Value>,
     open: Vec<Open>,
-    anchors: BTreeMap<usize, Measured>,
+    anchors: FxHashMap<usize, Measured>,
     copied_bytes: usize,
 }
 

@@ -1,9 +1,8 @@
 //! Recognizes a CSV file by its content. Exports have any titles, or none, and lines before the titles.
 
-use std::collections::BTreeSet;
-
 use csv::ByteRecord;
 use memchr::memmem::find;
+use rustc_hash::FxHashSet;
 
 use super::line_prefixes::Entry;
 use super::node_labels::Fields;
@@ -155,7 +154,7 @@ fn may_be_titles(row: &ByteRecord) -> bool {
 }
 
 fn naming(titles: &[String], rows: &[&ByteRecord], node_field: Option<&str>) -> Naming {
-    let column = |index: usize| BTreeSet::from_iter(rows.iter().filter_map(|row| row.get(index)));
+    let column = |index: usize| FxHashSet::from_iter(rows.iter().filter_map(|row| row.get(index)));
     let mut fields = Fields::new(node_field);
     for (title, cell) in rows.iter().flat_map(|row| titles.iter().zip(*row)) {
         fields.add("", title, text(cell));

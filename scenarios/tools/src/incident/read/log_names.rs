@@ -1,6 +1,6 @@
 //! Short names for logs and files.
 
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
 
 /// For each path, the one part that tells it from the others, or else its last parts: `n0` for `logs/n0/redis.log`. The name
 /// is empty if the path is.
@@ -9,7 +9,7 @@ pub(crate) fn of_logs(paths: &[&str]) -> Vec<String> {
         .iter()
         .map(|path| parts(path).map(without_ending).collect())
         .collect();
-    let mut counts: BTreeMap<(usize, &str), usize> = BTreeMap::new();
+    let mut counts: FxHashMap<(usize, &str), usize> = FxHashMap::default();
     for key in paths
         .iter()
         .flat_map(|parts| parts.iter().copied().enumerate())
@@ -75,7 +75,7 @@ fn of_files(paths: &[String]) -> Vec<String> {
 
 /// Adds a number to each name that occurred before.
 pub(crate) fn make_unique<'a>(names: impl Iterator<Item = &'a mut String>) {
-    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    let mut counts: FxHashMap<String, usize> = FxHashMap::default();
     for name in names {
         let count = counts.entry(name.clone()).or_default();
         *count += 1;

@@ -1,12 +1,12 @@
 //! Opens logs as people have them: in folders, compressed, in UTF-16, or from a pipe.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use flate2::bufread::MultiGzDecoder;
+use rustc_hash::FxHashSet;
 use tiny_sort::stable::sort_by;
 
 use redrill::internal::decode_text;
@@ -28,7 +28,7 @@ impl LogFile {
     /// The file itself, or all files in a folder and its folders.
     pub(super) fn all(path: &Path) -> io::Result<Vec<Self>> {
         let mut files = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = FxHashSet::default();
         let mut next = vec![(path.to_owned(), false)];
         while let Some((path, is_in_folder)) = next.pop() {
             if !path.is_dir() {

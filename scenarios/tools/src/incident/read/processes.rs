@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::server_lines::words::{Id, Said};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Line, Role, Topic};
 
@@ -69,7 +70,7 @@ fn remove_preambles(lines: &mut Vec<Line>) {
 
 /// Whether a process writes again after another one, without having started again.
 fn has_processes_side_by_side(lines: &[Line]) -> bool {
-    let mut seen = BTreeSet::new();
+    let mut seen = FxHashSet::default();
     let mut last = None;
     for line in lines {
         if matches!(line.said, Said::Starts | Said::Version(_)) {
@@ -132,7 +133,7 @@ fn one_after_another(mut lines: Vec<Line>) -> Vec<Vec<Line>> {
 pub(crate) fn contradiction(lines: &[Line]) -> Option<[Line; 2]> {
     // Without these lines, a state or a mark may have ended between two others.
     let shows_ok = lines.iter().any(|it| it.said == Said::State { ok: true });
-    let mut last: BTreeMap<(u32, Once), Line> = BTreeMap::new();
+    let mut last: FxHashMap<(u32, Once), Line> = FxHashMap::default();
     for line in lines {
         let once = match line.said {
             Said::State { ok: false } => Once::StateFail,
@@ -171,7 +172,7 @@ pub(crate) fn contradiction(lines: &[Line]) -> Option<[Line; 2]> {
 }
 
 /// What one process does not say twice in a short time.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Once {
     StateFail,
     Mark(Id),

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Id, Said};
+use rustc_hash::FxHashSet;
 
 use super::codes;
 use super::failover_without_crash::SLOWLOG;
@@ -56,7 +57,7 @@ impl Analysis {
 
     /// Several nodes were marked FAIL at once.
     pub(crate) fn storm(&self, event: &[Statement]) -> Option<Finding> {
-        let mut seen = BTreeSet::new();
+        let mut seen = FxHashSet::default();
         let signs = event.iter().map(|it| it.signs[0]);
         let marks = Vec::from_iter(
             signs

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use redrill_sim::server_lines::words::{History, Id, Said, Text};
+use rustc_hash::FxHashMap;
 
 use super::lines_about_nodes::{WRITABLE_DELAY_MS, implies_mark};
 use super::node_ids_of_logs::identify_if_unambiguous;
@@ -234,7 +235,7 @@ pub(super) fn resolve(
     input: &Input,
     writers: &BTreeMap<History, Who>,
 ) {
-    let mut at_address: BTreeMap<&str, BTreeSet<Who>> = BTreeMap::new();
+    let mut at_address: FxHashMap<&str, BTreeSet<Who>> = FxHashMap::default();
     // Valkey writes the address behind each id.
     for (id, name) in &input.known.names {
         at_address

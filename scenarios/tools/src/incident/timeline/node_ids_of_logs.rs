@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use redrill_node::SavedNode;
 use redrill_sim::server_lines::words::{Id, Said};
+use rustc_hash::FxHashMap;
 
 use super::nodes::{Nodes, Who};
 use crate::incident::read::Input;
@@ -72,7 +73,7 @@ pub(super) fn by_names(nodes: &mut Nodes, input: &Input, listed: &[SavedNode]) {
                 .map(|ip| (id, format!("{ip}:{}", node.address.port))),
         );
     }
-    let mut ids_by_word: BTreeMap<&str, BTreeSet<Id>> = BTreeMap::new();
+    let mut ids_by_word: FxHashMap<&str, BTreeSet<Id>> = FxHashMap::default();
     for (id, name) in &names {
         let words = match name.rsplit_once(':') {
             // A port names a node only if all are on one host.
@@ -105,7 +106,7 @@ pub(super) fn by_names(nodes: &mut Nodes, input: &Input, listed: &[SavedNode]) {
 /// Uses the pairs whose log and id occur in no other pair.
 pub(super) fn identify_if_unambiguous(nodes: &mut Nodes, pairs: &BTreeSet<(Who, Id)>) {
     let mut logs: LiteMap<Who, usize> = LiteMap::new();
-    let mut ids: BTreeMap<Id, usize> = BTreeMap::new();
+    let mut ids: FxHashMap<Id, usize> = FxHashMap::default();
     for (who, id) in pairs {
         *logs.entry(*who).or_default() += 1;
         *ids.entry(*id).or_default() += 1;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use redrill_node::{NodeId, SavedNode, ServerVersion};
 use redrill_sim::server_lines::phrases::port;
 use redrill_sim::server_lines::words::{Id, Said};
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::new_node_ids::{self, NewId};
@@ -43,7 +44,7 @@ pub(crate) struct Node {
 #[derive(Debug, Default)]
 pub(crate) struct Nodes {
     pub(crate) all: Vec<Node>,
-    by_id: BTreeMap<Id, Who>,
+    by_id: FxHashMap<Id, Who>,
     pub(crate) mixed: Vec<Mixed>,
     pub(crate) new_ids: Vec<NewId>,
 }

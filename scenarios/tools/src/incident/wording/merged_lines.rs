@@ -1,9 +1,8 @@
 //! Turns lines into statements. What several nodes say at once, or one node again and again, is one statement.
 
-use std::collections::BTreeMap;
-
 use litemap::LiteMap;
 use redrill_sim::server_lines::words::Said;
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::single_lines::{Deed, Weight};
@@ -126,7 +125,7 @@ impl Analysis {
         least: impl Fn(i64) -> Option<Weight>,
     ) -> Vec<Statement> {
         let mut all: Vec<Statement> = Vec::new();
-        let mut latest: BTreeMap<(String, Option<Who>), usize> = BTreeMap::new();
+        let mut latest: FxHashMap<(String, Option<Who>), usize> = FxHashMap::default();
         let mut last_state: LiteMap<Who, usize> = LiteMap::new();
         let is_wanted =
             |sign: Sign, deed: &Deed| least(sign.at_ms()).is_some_and(|least| deed.weight >= least);

@@ -3,9 +3,8 @@
 //! We see the vote of a real server only when it leaves, and it may wait for a connection until the election is over. So a
 //! vote is wrong only if it was already wrong at the request.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, MessageKind, SlotChange, SlotRange};
+use rustc_hash::FxHashMap;
 
 use super::ClusterModel;
 use crate::log::trace::NodeNumber;
@@ -18,11 +17,11 @@ type Vote = (NodeNumber, NodeNumber, u64);
 
 #[derive(Debug, Default)]
 pub(super) struct VoteRequests {
-    read: BTreeMap<Vote, Request>,
+    read: FxHashMap<Vote, Request>,
     /// By candidate and epoch: the slots of its master and their config epoch, as the candidate knows them.
-    claims: BTreeMap<(NodeNumber, u64), (Vec<SlotRange>, u64)>,
+    claims: FxHashMap<(NodeNumber, u64), (Vec<SlotRange>, u64)>,
     /// When a node last learned by `CLUSTER SETSLOT` that another one owns a slot.
-    told_us: BTreeMap<(NodeNumber, NodeNumber), u64>,
+    told_us: FxHashMap<(NodeNumber, NodeNumber), u64>,
 }
 
 #[derive(Clone, Copy, Debug)]

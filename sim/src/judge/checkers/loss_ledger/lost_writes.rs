@@ -4,8 +4,7 @@
 //! ([`super::ancestry`]). A later write to the same key does not undo that. The audit's read of the key is a second
 //! witness ([`super::final_read`]). A write that neither decides is unchecked, which makes the count a lower bound.
 
-use std::collections::BTreeMap;
-
+use litemap::LiteMap;
 use tiny_sort::stable::sort_by_key;
 
 use super::ancestry::{Ancestry, KeyKind};
@@ -192,8 +191,8 @@ fn report_unread(cluster: &ClusterModel<'_>, unread: &[usize], findings: &mut Fi
 /// Reports losses without an allowed cause as violations, and losses without a known cause as
 /// unknown.
 fn flag(cluster: &ClusterModel<'_>, lost: &[LostWrite], findings: &mut Findings) {
-    let mut groups: BTreeMap<(LossCause, Option<NodeNumber>, &str), Vec<&LostWrite>> =
-        BTreeMap::new();
+    let mut groups: LiteMap<(LossCause, Option<NodeNumber>, &str), Vec<&LostWrite>> =
+        LiteMap::new();
     for write in lost {
         if matches!(write.cause, LossCause::Unexplained | LossCause::Open) {
             groups

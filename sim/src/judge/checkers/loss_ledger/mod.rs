@@ -21,6 +21,7 @@ mod turning_points;
 
 use std::collections::BTreeMap;
 
+use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
@@ -197,7 +198,7 @@ impl LossLedger {
     /// The lost writes by cause and reason, the most frequent first.
     #[must_use]
     pub fn groups(&self) -> Vec<LossGroup> {
-        let mut counts: BTreeMap<(LossCause, &str), u64> = BTreeMap::new();
+        let mut counts: LiteMap<(LossCause, &str), u64> = LiteMap::new();
         for lost in &self.lost {
             *counts.entry((lost.cause, &lost.why)).or_insert(0) += 1;
         }

@@ -7,6 +7,7 @@ use litemap::LiteMap;
 use redrill_node::{
     Body, Engine, Fact, FailCleared, FailureReport, Message, NodeFlags, NodeId, Quirk, SavedNode,
 };
+use rustc_hash::FxHashMap;
 
 use super::Table;
 
@@ -23,7 +24,7 @@ pub(super) struct Failures {
     /// FAIL messages that the node has read: the failed node and the sender.
     told: LiteMap<NodeId, NodeId>,
     /// How many FAIL messages the node has sent, by the failed node and the receiver.
-    announced: LiteMap<NodeId, BTreeMap<SocketAddr, u32>>,
+    announced: LiteMap<NodeId, FxHashMap<SocketAddr, u32>>,
 }
 
 const FAILING: NodeFlags = NodeFlags::PFAIL.union(NodeFlags::FAIL);

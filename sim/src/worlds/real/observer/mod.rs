@@ -20,7 +20,6 @@ mod table;
 mod traffic;
 mod unclaimed;
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use litemap::LiteMap;
@@ -28,6 +27,7 @@ use redrill_node::{
     Body, CommandLine, Config, Fact, Header, Message, NodeId, Reply, SavedState, StateReason,
     WriteRefusals,
 };
+use rustc_hash::FxHashMap;
 
 use super::access::Access;
 use super::questions::Questions;
@@ -85,7 +85,7 @@ pub(super) struct Observer {
     /// The header of each peer's last packet, and when the node read it, µs.
     last_packets: LiteMap<NodeId, (Header, u64)>,
     /// The node behind each bus address. Its table cannot say that: `CLUSTER NODES` may show addresses for clients.
-    senders: BTreeMap<SocketAddr, NodeId>,
+    senders: FxHashMap<SocketAddr, NodeId>,
     /// The highest config epoch that each peer has sent as a master. Its last packet can be an older one.
     claimed_epochs: LiteMap<NodeId, u64>,
     unclaimed: unclaimed::Unclaimed,

@@ -2,7 +2,7 @@
 //! watch into a queue, and `epoll_wait` looks whether it is still ready.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
 use litemap::LiteMap;
@@ -22,7 +22,7 @@ pub(in crate::linux) type WatchKey = (i32, ObjectId);
 
 #[derive(Default)]
 pub(in crate::linux) struct Epoll {
-    watches: BTreeMap<WatchKey, Watch>,
+    watches: LiteMap<WatchKey, Watch>,
     queued: VecDeque<WatchKey>,
     /// The epolls that this one watches, by descriptor, with the data of their event.
     inner: LiteMap<i32, (Weak<RefCell<Epoll>>, u64)>,

@@ -1,6 +1,6 @@
 //! Connections between programs of the host. They take no time and lose nothing.
 
-use std::collections::BTreeMap;
+use rustc_hash::FxHashMap;
 
 use crate::{Broken, Connections, SocketId, Status};
 
@@ -9,7 +9,7 @@ const BUFFER_BYTES: usize = 2 << 20;
 
 #[derive(Default)]
 pub(super) struct Loopback {
-    ends: BTreeMap<SocketId, End>,
+    ends: FxHashMap<SocketId, End>,
     /// The sockets whose status has changed.
     pub(super) changed: Vec<SocketId>,
 }

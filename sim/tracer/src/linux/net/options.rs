@@ -1,8 +1,7 @@
 //! Socket options. One that would change what a program sees, and that we do not simulate, is named.
 
-use std::collections::BTreeMap;
-
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
+use litemap::LiteMap;
 
 use super::State;
 use crate::linux::Tracer;
@@ -50,7 +49,7 @@ const IGNORED: [(i32, i32, i32, &str); 6] = [
 
 /// By level and name. No value that we read has more than two words.
 #[derive(Clone, Default)]
-pub(super) struct Options(BTreeMap<(i32, i32), [u8; 16]>);
+pub(super) struct Options(LiteMap<(i32, i32), [u8; 16]>);
 
 impl Options {
     fn value(&self, level: i32, name: i32) -> Option<[u8; 16]> {

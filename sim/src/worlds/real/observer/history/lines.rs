@@ -7,8 +7,6 @@
 //!
 //! The trade-off: writes that undo each other count as kept even if both were lost, because the data are the same.
 
-use std::collections::BTreeMap;
-
 use redrill_node::{Fact, KeyspaceChange, Reply, Word, key_digest};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -32,7 +30,7 @@ pub(super) struct Lines {
     /// The last digest of a key and whether it expires, by its line and the digest of its name.
     latest: FxHashMap<(usize, u64), (u64, bool)>,
     /// Whether a command that we do not know may write, by its name.
-    unknown: BTreeMap<Vec<u8>, bool>,
+    unknown: FxHashMap<Vec<u8>, bool>,
     bytes_left: i64,
 }
 
@@ -43,7 +41,7 @@ impl Lines {
             present: vec![0; nodes],
             masters: (0..nodes as NodeNumber).collect(),
             latest: FxHashMap::default(),
-            unknown: BTreeMap::new(),
+            unknown: FxHashMap::default(),
             bytes_left: DIGEST_BYTES.0,
         }
     }

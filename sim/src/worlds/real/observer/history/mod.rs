@@ -10,7 +10,7 @@
 
 mod lines;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use redrill_node::{Fact, NodeId, SlotSet, Word, key_digest, key_slot, write_digest};
@@ -30,7 +30,7 @@ pub(in crate::worlds::real) struct History {
     writes: FxHashMap<(u64, u64), usize>,
     /// The same number for nodes that have ever replicated from each other.
     shards: Vec<NodeNumber>,
-    pub(in crate::worlds::real) numbers: BTreeMap<NodeId, NodeNumber>,
+    pub(in crate::worlds::real) numbers: FxHashMap<NodeId, NodeNumber>,
     lines: Lines,
     /// Whether a user's client has written something that is not in here.
     pub(in crate::worlds::real) misses_writes: bool,
@@ -61,7 +61,7 @@ pub(super) struct KeyState {
 
 impl History {
     pub(in crate::worlds::real) fn new(ids: impl Iterator<Item = NodeId>) -> Self {
-        let numbers: BTreeMap<NodeId, NodeNumber> = ids.zip(0..).collect();
+        let numbers: FxHashMap<NodeId, NodeNumber> = ids.zip(0..).collect();
         Self {
             executions: Vec::new(),
             imports: Vec::new(),
