@@ -43,6 +43,16 @@ impl ClusterArguments {
     }
 }
 
+/// For the commands whose first argument must have steps. Others take a cluster there.
+pub(crate) fn hint_if_no_drill(given: &Path, exit: Exit) -> Exit {
+    if exit == Exit::InvalidDrill && given != Path::new("-") && is_real(given) {
+        output::message(
+            "help: that is a cluster. Give it to --cluster, after a drill such as kill-master",
+        );
+    }
+    exit
+}
+
 /// Whether it is an address or a list of nodes, even a wrong one. A pipe can be read only once, so it is a drill.
 pub(crate) fn is_real(given: &Path) -> bool {
     given == Path::new("-")

@@ -217,11 +217,15 @@ fn execute(mut command: Command) -> Result<Exit, Exit> {
     Ok(match command {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
         Command::Runbook(arguments) => runbook::runbook(&arguments)?,
-        Command::Run(arguments) => run::run(&arguments),
+        Command::Run(arguments) => {
+            cluster::hint_if_no_drill(&arguments.drill, run::run(&arguments))
+        }
         Command::Lab(arguments) => lab::lab(&arguments)?,
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Tune(arguments) => tune::tune(&arguments)?,
-        Command::Sweep(arguments) => sweep::sweep(&arguments),
+        Command::Sweep(arguments) => {
+            cluster::hint_if_no_drill(&arguments.drill, sweep::sweep(&arguments))
+        }
         Command::Record(arguments) => record::record(&arguments),
         Command::Hunt(arguments) => hunt::hunt(&arguments),
         Command::Merge(arguments) => merge::merge(&arguments)?,

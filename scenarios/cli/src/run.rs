@@ -33,7 +33,7 @@ use crate::why::{Explained, Why};
 pub(crate) struct RunArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: PathBuf,
+    pub(crate) drill: PathBuf,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The seed. The same seed always gives the same run.

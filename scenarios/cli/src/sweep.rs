@@ -36,7 +36,7 @@ pub(crate) struct SweepArguments {
     /// The drill: a file, or a name from `redrill drills`. Its [sweep] table contains the defaults for the options
     /// below.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: PathBuf,
+    pub(crate) drill: PathBuf,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The value to vary, for example config.cluster-node-timeout=1000..15000:log8,

@@ -206,6 +206,22 @@ fn each_command_imports_an_address_or_a_list_and_keeps_that_drill() {
 }
 
 #[test]
+fn a_cluster_in_place_of_a_drill_gets_a_hint() {
+    for (command, has_hint) in [
+        ("run nodes.txt", true),
+        ("sweep nodes.txt", true),
+        ("run missing", false),
+    ] {
+        let said = Folder::new().run(command).err;
+        assert_eq!(
+            said.contains("Give it to --cluster"),
+            has_hint,
+            "{command}\n{said}"
+        );
+    }
+}
+
+#[test]
 fn a_run_on_a_list_is_repeated_from_its_imported_drill() {
     let said = Folder::new()
         .run("run mine.toml --cluster nodes.txt --out out")
