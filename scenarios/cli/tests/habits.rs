@@ -147,7 +147,7 @@ fn each_result_is_also_json() {
 }
 
 #[test]
-fn the_json_of_a_check_has_its_table() {
+fn the_json_of_a_check_says_whether_the_slots_of_a_dead_master_come_back() {
     let json = Folder::new().json("check mine.toml nodes.txt");
     let stop = |index: usize| &json["checked"][index]["failures"][0]["stop"]["kind"];
     assert_eq!([stop(0), stop(1)], ["ends", "until-it-returns"], "{json}");
@@ -263,13 +263,13 @@ fn the_same_limits_work_in_each_command() {
                 "{} --expect {outage}{loss}",
                 use_of(&name).unwrap()
             ));
-            let codes: &[_] = if is_missed { &[100] } else { &[0, 103] };
-            assert!(
-                codes.contains(&done.code),
-                "{name} {outage}\n{}{}",
-                done.out,
-                done.err
-            );
+            let code = match (is_missed, name.as_str()) {
+                (true, _) => 100,
+                // Without weather, it advises no node-timeout.
+                (false, "sweep") => 103,
+                (false, _) => 0,
+            };
+            assert_eq!(done.code, code, "{name} {outage}\n{}{}", done.out, done.err);
         }
     }
 }
@@ -290,9 +290,11 @@ fn the_command_of_a_run_that_fails_in_a_search_fails_too() {
 }
 
 #[test]
-fn a_sweep_without_limits_fits_on_a_screen() {
-    let printed = Folder::new().run(use_of("sweep").unwrap()).out;
-    assert!((10..=42).contains(&printed.lines().count()), "{printed}");
+fn a_sweep_and_a_hunt_fit_on_a_screen() {
+    for name in ["sweep", "hunt"] {
+        let printed = Folder::new().run(use_of(name).unwrap()).out;
+        assert!((5..=40).contains(&printed.lines().count()), "{printed}");
+    }
 }
 
 #[test]

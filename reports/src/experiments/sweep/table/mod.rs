@@ -98,7 +98,7 @@ pub fn render_advice(sweep: &Sweep, color: bool) -> String {
         page.sections.truncate(shown);
     }
     page.notes();
-    page.line("\n--details prints all tables. The report has them too.");
+    page.line("--details prints all tables. The report has them too.");
     with_answer(sweep, color, &with_head(sweep, color, page.sections))
 }
 
