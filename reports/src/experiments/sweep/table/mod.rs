@@ -8,7 +8,8 @@ mod tests;
 mod title;
 mod year;
 
-use litemap::LiteMap;
+use std::collections::BTreeMap;
+
 use redrill_sim::checkers::{LossCause, Verdict};
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
 use tiny_sort::stable::sort_by_key;
@@ -681,7 +682,7 @@ impl<'a> Page<'a> {
 
     /// The most frequent reasons, each with the first run in which it occurred.
     fn reasons(&self, of: impl Fn(&RunSummary) -> Vec<String>) -> String {
-        let mut reasons: LiteMap<String, (usize, String)> = LiteMap::new();
+        let mut reasons: BTreeMap<String, (usize, String)> = BTreeMap::new();
         for (index, configuration) in self.sweep.data.configurations.iter().enumerate() {
             for run in &configuration.runs {
                 for words in of(run) {
