@@ -11,7 +11,9 @@ use super::statistics::{MeasureStatistics, Statistics};
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
 use super::weather_runs::{by_seed, rates};
-use super::{Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts};
+use super::{
+    Axis, Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts,
+};
 use crate::results::summary::measures_of;
 
 /// Costs that differ by less than this share are the same in practice.
@@ -212,7 +214,7 @@ impl Sweep {
         data.has_yearly_rates && is_lower && !is_measured && !is_limited
     }
 
-    fn candidates(&self, wanted: Judgement) -> Vec<usize> {
+    pub(super) fn candidates(&self, wanted: Judgement) -> Vec<usize> {
         let mut candidates = self.judged(wanted);
         if let Some(record) = &self.advice.record {
             candidates.retain(|index| record.justifies[*index]);
@@ -268,18 +270,22 @@ impl Sweep {
 
     /// How many of its values are not known to be today's.
     fn changes(&self, index: usize) -> usize {
-        let values = self.data.values_of(index).into_iter().enumerate();
-        values
-            .filter(|(axis, value)| self.todays_value(*axis) != Some(value))
-            .count()
-    }
-
-    pub(super) fn todays_value(&self, axis: usize) -> Option<&str> {
-        let current = self
-            .data
-            .current
-            .map(|index| self.data.values_of(index)[axis]);
-        current.or_else(|| Some(&self.data.axes[axis].own.as_ref()?.text))
+        let data = &self.data;
+        let Configuration {
+            value_indexes,
+            config,
+            ..
+        } = &data.configurations[index];
+        let is_kept = |(place, axis): &(usize, &Axis)| match data.current {
+            Some(current) => {
+                data.configurations[current].value_indexes[*place] == value_indexes[*place]
+            }
+            None => axis
+                .own
+                .as_ref()
+                .is_some_and(|own| config.get(axis.name()) == Some(&own.text)),
+        };
+        data.axes.len() - data.axes.iter().enumerate().filter(is_kept).count()
     }
 
     /// The highest upper bound as a share of its limit, for a configuration that meets every objective.

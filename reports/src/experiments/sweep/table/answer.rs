@@ -268,31 +268,51 @@ impl Page<'_> {
         others
     }
 
-    /// The chosen value of an axis. If today's is unknown, also those that do as well, so that nobody changes it for nothing.
-    fn chosen_values(&self, chosen: usize, axis: usize) -> Vec<&str> {
+    /// The chosen value of each axis. If today's is unknown, also those that do as well in each combination, so that nobody
+    /// changes it for nothing.
+    fn chosen_values(&self, chosen: usize) -> Vec<Vec<&str>> {
         let data = &self.sweep.data;
-        let own = data.values_of(chosen);
-        let mut values = vec![own[axis]];
-        if self.sweep.todays_value(axis).is_none() {
-            for other in self.as_good_as(chosen) {
-                let mut others = data.values_of(other);
-                let value = std::mem::replace(&mut others[axis], own[axis]);
-                values.extend((others == own).then_some(value));
+        let (as_good, allowed) = (
+            self.as_good_as(chosen),
+            self.sweep.candidates(Judgement::Met),
+        );
+        let is_good =
+            |index: &usize| *index == chosen || as_good.contains(index) && allowed.contains(index);
+        let worse: Vec<_> = (0..data.configurations.len())
+            .filter(|index| !is_good(index))
+            .map(|index| data.values_of(index))
+            .collect();
+        let mut all: Vec<_> = data
+            .values_of(chosen)
+            .into_iter()
+            .map(|value| vec![value])
+            .collect();
+        for (index, axis) in data.axes.iter().enumerate() {
+            if data.current.is_some() || axis.own.is_some() {
+                continue;
+            }
+            let first = all[index][0];
+            let values = axis.values.iter().map(|value| value.text.trim_matches('"'));
+            for value in values.filter(|value| *value != first) {
+                all[index].push(value);
+                let is_named = |values: &Vec<&str>| {
+                    values
+                        .iter()
+                        .zip(&all)
+                        .all(|(value, named)| named.contains(value))
+                };
+                if worse.iter().any(is_named) {
+                    all[index].pop();
+                }
             }
         }
-        values
+        all
     }
 
     /// Such as `cluster-node-timeout 2000, hz 10 or 20`.
     pub(super) fn chosen_words(&self, chosen: usize) -> String {
-        let axes = self.sweep.data.axes.iter().enumerate();
-        let words = axes.map(|(index, axis)| {
-            format!(
-                "{} {}",
-                axis.name(),
-                self.chosen_values(chosen, index).join(" or ")
-            )
-        });
+        let axes = self.sweep.data.axes.iter().zip(self.chosen_values(chosen));
+        let words = axes.map(|(axis, values)| format!("{} {}", axis.name(), values.join(" or ")));
         words.collect::<Vec<_>>().join(", ")
     }
 
@@ -350,8 +370,8 @@ impl Page<'_> {
         let data = &self.sweep.data;
         let (mut commands, mut others) = (Vec::new(), Vec::new());
         let mut sentences = Vec::new();
-        for (index, axis) in data.axes.iter().enumerate() {
-            let [value] = self.chosen_values(chosen, index)[..] else {
+        for (axis, values) in data.axes.iter().zip(self.chosen_values(chosen)) {
+            let [value] = values[..] else {
                 sentences.push(format!("None of these values of {} is shown to be better, so keep yours if it is among them.", axis.name()));
                 continue;
             };

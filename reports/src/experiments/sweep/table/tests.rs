@@ -401,3 +401,21 @@ fn an_invariant_that_breaks_only_after_a_drift_counts() {
     *measures.weather_after_drift_mut() = Some(vec![broken]);
     assert_says(data, &["An invariant broke"], &[]);
 }
+
+#[test]
+fn values_that_do_as_well_are_named_only_if_they_also_do_together() {
+    let axes = ["a", "b"].map(|name| axis(name, &["1".into(), "2".into()]));
+    let data = crate::experiments::sweep::tests::data(
+        axes.to_vec(),
+        vec![gap_below(0.5, 10_000.0)],
+        |values| {
+            let year = if values == [1, 1] { SLOW } else { FAST };
+            (0..30).map(|seed| run_of(year, seed)).collect()
+        },
+    );
+    let sweep = Sweep::new(SweepData {
+        current: None,
+        ..data
+    });
+    assert_eq!(Page::new(&sweep, false).chosen_words(0), "a 1 or 2, b 1");
+}
