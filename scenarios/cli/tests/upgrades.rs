@@ -197,3 +197,43 @@ fn a_newer_version_runs_as_the_newest_engine() {
         assert!(known.get("unknown_servers").is_none());
     });
 }
+
+/// Four masters that save nothing, of which the first three have a replica. `more` describes the last replica.
+fn with_a_lone_master(more: &str) -> Done {
+    let mut drill = "duration = '2s'\nconfig = { cluster-node-timeout = 1000, save = '' }\nworkload.clients = { count = 1, rate = '10/s' }\n".to_owned();
+    for shard in 0..4 {
+        drill += &format!(
+            "[[cluster.node]]\nname = 'm{shard}'\naddress = '192.0.2.1{shard}:6379'\nslots = '{}-{}'\n",
+            4096 * shard,
+            4096 * shard + 4095
+        );
+    }
+    for shard in 0..3 {
+        drill += &format!(
+            "[[cluster.node]]\nname = 'r{shard}'\naddress = '192.0.2.2{shard}:6379'\nreplica-of = 'm{shard}'\n"
+        );
+    }
+    upgrade(&(drill + more), &["--to", "redis-7.2"])
+}
+
+#[test]
+fn a_master_without_a_replica_is_upgraded_too() {
+    let done = with_a_lone_master("");
+    let said = words(&done.out);
+    assert!(
+        said.contains("upgrade-unsafe") && !said.contains("repaired"),
+        "{said}{}",
+        done.err
+    );
+}
+
+#[test]
+fn a_cluster_with_a_dead_node_is_refused() {
+    let done = with_a_lone_master("state = 'down'");
+    assert!(
+        done.code == 3 && done.err.contains("repair it first"),
+        "{}{}",
+        done.out,
+        done.err
+    );
+}

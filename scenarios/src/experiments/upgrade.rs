@@ -267,6 +267,12 @@ fn shards(scenario: &Scenario) -> Vec<(String, Vec<String>)> {
     };
     let mut shards: Vec<(String, Vec<String>)> = masters.map(shard).collect();
     sort_by_key(&mut shards, |(_, replicas)| replicas.is_empty());
+    // One without replicas behaves in another way, so it must be among them.
+    if shards.len() > SHARDS
+        && let Some(lone) = shards.pop_if(|(_, replicas)| replicas.is_empty())
+    {
+        shards[SHARDS - 1] = lone;
+    }
     shards.truncate(SHARDS);
     shards
 }

@@ -12,7 +12,7 @@ use redrill::reports::summary::Summary;
 use redrill::reports::sweep::compare::{Comparison, Results};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{counted, grouped, time};
-use redrill::sim::scenario::{Measure, Statistic, Unit};
+use redrill::sim::scenario::{Measure, Statistic, Step, StepAction, Trigger, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, roll_out};
 use redrill_node::{Engine, ServerVersion};
 use serde::Serialize;
@@ -101,6 +101,11 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
         &arguments.set,
     );
     let before = files::checked(Drill::from_file_with(&arguments.drill, &changes))?;
+    if troubles(&before).any(|step| matches!(step.action, StepAction::Crash { .. })) {
+        return Err(Exit::InvalidDrill.because(
+            "a node of this cluster is down, so an upgrade cannot be judged. Give the cluster to `redrill check`, and repair it first",
+        ));
+    }
     let to = arguments.to.name();
     let after = before
         .clone()
@@ -118,6 +123,15 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
         return Err(Exit::Usage.because(error));
     }
     compare(arguments, &before, &after, engines).or_exit(Exit::NothingRan)
+}
+
+/// What is wrong with the cluster before the drill begins.
+fn troubles(drill: &Drill) -> impl Iterator<Item = &Step> {
+    drill
+        .scenario()
+        .steps
+        .iter()
+        .filter(|step| step.trigger == Trigger::Before)
 }
 
 fn compare(
@@ -148,8 +162,12 @@ fn compare(
     let mut found = conclusions::of_rollouts(&rollouts, &way_back);
     found.extend(conclusions::of_servers(before.scenario(), &differences));
     let runs = counted(seeds.end - seeds.start, "run");
+    let repaired = troubles(before).next().map_or(
+        "",
+        |_| " The restarts assume that the cluster was repaired first.",
+    );
     let basis = format!(
-        "Simulated: {drill}: from {} to {}; {runs} each.",
+        "Simulated: {drill}: from {} to {}; {runs} each.{repaired}",
         from.name(),
         to.name()
     );
