@@ -101,21 +101,19 @@ fn no_node_timeout_is_advised_without_a_rate_of_false_failovers() {
 #[test]
 fn a_setting_that_makes_no_difference_is_not_changed() {
     for values in ["no,yes", "yes,no"] {
-        let set = format!("config.cluster-allow-replica-migration={values} and config.hz=20");
+        let set = format!("config.appendonly={values}");
+        let with = |today: &str, set: &str| swept_drill(&format!("{today}{FAILURE}"), set, &[GAP]);
         assert_says(
-            &swept("", &set, &[GAP]),
-            &["keep yours", "CONFIG SET hz 20"],
-            &["SET cluster-allow"],
-        );
-        let known = swept_drill(
-            &format!("config.cluster-allow-replica-migration = 'yes'{FAILURE}"),
-            &set,
-            &[GAP],
-        );
-        assert_says(
-            &known,
-            &["Take cluster-allow-replica-migration yes,"],
+            &with("config.appendonly = 'unknown'", &set),
             &["keep yours"],
+            &["CONFIG SET"],
+        );
+        assert_says(&with("", &set), &["Change nothing"], &["keep yours"]);
+        let both = set + " and config.hz=20,30";
+        assert_says(
+            &with("config.appendonly = 'yes'", &both),
+            &["Take appendonly yes,"],
+            &["SET appendonly no"],
         );
     }
 }

@@ -78,6 +78,8 @@ pub struct Sweep {
     pub(super) jobs: usize,
     pub(super) shard: Shard,
     pub(super) base: Scenario,
+    /// Whether the drill calls a value unknown that an axis varies.
+    pub(super) varies_unknown: bool,
     pub(super) configurations: Vec<PlannedConfiguration>,
     pub(super) warnings: Vec<Diagnostic>,
 }
@@ -197,6 +199,9 @@ impl Sweep {
         let failures_per_year = options.failures_per_year.or(base.sweep.failures_per_year);
         Ok(Self {
             fixed: arguments.fixed,
+            varies_unknown: axes
+                .iter()
+                .any(|axis| base.unknowns.iter().any(|fact| fact.has_key(&axis.path))),
             axes,
             has_own_grid,
             goals,

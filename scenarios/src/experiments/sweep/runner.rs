@@ -236,6 +236,16 @@ impl Sweep {
         })
     }
 
+    /// The configuration of the drill itself, also if that leaves a setting at its default.
+    fn current(&self) -> Option<usize> {
+        let mut base = self.base.clone();
+        let found = self.configurations.iter().position(|planned| {
+            base.config_text.clone_from(&planned.scenario.config_text);
+            planned.scenario == base
+        });
+        found.filter(|_| !self.varies_unknown)
+    }
+
     fn invocation(&self, planned: &PlannedConfiguration) -> Invocation {
         let is_default = self.world == redrill_sim::WorldKind::Event || !self.servers.is_empty();
         Invocation {
@@ -316,7 +326,7 @@ impl Sweep {
             question: self.base.question.clone(),
             world: self.world.name().to_owned(),
             axes: axes.collect(),
-            current: (self.configurations.iter()).position(|it| it.scenario == self.base),
+            current: self.current(),
             seeds,
             parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
             goals: Vec::new(),
