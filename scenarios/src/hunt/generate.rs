@@ -205,9 +205,12 @@ fn draw<T: Default + std::fmt::Debug>(seed: u64, strategy: &impl Strategy<Value 
 fn with_steps(mut drill: Table, (steps, end_ms): (Vec<Table>, u64)) -> Table {
     // The steps of the user must begin before the end.
     let own = super::steps::of(&drill);
-    let starts = own
-        .iter()
-        .filter_map(|it| super::steps::milliseconds(it, "at"));
+    let starts = own.iter().filter_map(|step| {
+        Some(
+            super::steps::milliseconds(step, "at")?
+                + super::steps::milliseconds(step, "jitter").unwrap_or(0),
+        )
+    });
     let end_ms = starts.fold(end_ms, |end_ms, at_ms| end_ms.max(at_ms + 1000));
     let mut all = match drill.remove("step") {
         Some(Value::Array(own)) => own,

@@ -38,7 +38,7 @@ fn tiny_clusters_get_valid_random_faults() {
 
 #[test]
 fn random_faults_leave_time_for_the_steps_of_the_user() {
-    let text = "step = [{ at = '2m', crash = 'm1' }]";
+    let text = "step = [{ at = '2m', jitter = '5s', crash = 'm1' }]";
     let parse = |text: &str| drill::parse("drill.toml", "drill", text, &[]).unwrap();
     let shape = generate::Shape::of(&parse(text).scenario);
     for seed in 0..30 {
