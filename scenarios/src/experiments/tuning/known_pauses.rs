@@ -1,8 +1,9 @@
 //! The pauses that a drill knows of. A node-timeout must tolerate them too, whatever `--pause` says.
 
 use redrill_reports::tuning::{Ignored, KnownPause, PauseSource};
+use redrill_sim::fault::Effect;
 use redrill_sim::scenario::{Latency, Scenario, Selector};
-use redrill_sim::weather::{PauseCause, blocked_us};
+use redrill_sim::weather::{PauseCause, RepeatedFault, blocked_us};
 
 /// The longest of those whose length has a limit.
 pub(super) fn longest(scenario: &Scenario) -> Option<KnownPause> {
@@ -10,14 +11,19 @@ pub(super) fn longest(scenario: &Scenario) -> Option<KnownPause> {
     let of_weather = weather
         .pauses
         .iter()
-        .filter(|pause| pause.target != Selector::Replicas);
+        .filter(|pause| can_be_master(&pause.target));
     let drawn = of_weather.filter_map(|pause| Some((pause.cause, limit_us(pause.lasts)?)));
     let recorded = weather
         .recorded_pauses
         .iter()
         .map(|pause| (pause.cause, pause.lasts_us));
+    let stalls = weather
+        .faults
+        .iter()
+        .filter_map(|fault| Some((PauseCause::VmSteal, stall_us(fault)?)));
     let all = drawn
         .chain(recorded)
+        .chain(stalls)
         .map(|(cause, us)| (PauseSource::Weather, stalled_us(scenario, cause, us)));
     let fork_us = scenario.config.data_speed.fork_time_us(scenario.cold_bytes);
     let (what, us) = all
@@ -37,7 +43,7 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<Ignored> {
             weather
                 .pauses
                 .iter()
-                .any(|pause| pause.target == Selector::Replicas),
+                .any(|pause| !can_be_master(&pause.target)),
             Ignored::PausesOfReplicas,
         ),
         (
@@ -52,7 +58,10 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<Ignored> {
             Ignored::BadLinks,
         ),
         (!weather.zone_outages.is_empty(), Ignored::ZoneOutages),
-        (!weather.faults.is_empty(), Ignored::RepeatedFaults),
+        (
+            weather.faults.iter().any(|fault| stall_us(fault).is_none()),
+            Ignored::RepeatedFaults,
+        ),
         (
             scenario
                 .steps
@@ -65,6 +74,21 @@ pub(super) fn ignored(scenario: &Scenario) -> Vec<Ignored> {
         .filter(|(is_there, _)| *is_there)
         .map(|(_, fault)| fault)
         .collect()
+}
+
+/// A repeated stall is a pause in another spelling.
+fn stall_us(fault: &RepeatedFault) -> Option<u64> {
+    let is_pause =
+        matches!(fault.action.effect(), Effect::Pauses(target) if can_be_master(&target));
+    limit_us(fault.lasts).filter(|_| is_pause)
+}
+
+fn can_be_master(target: &Selector) -> bool {
+    if let Selector::One(among) = target {
+        can_be_master(among)
+    } else {
+        *target != Selector::Replicas
+    }
 }
 
 const fn limit_us(lengths: Latency) -> Option<u64> {
@@ -109,6 +133,17 @@ mod tests {
         assert_eq!(known("data.size = '50GiB'"), (Some(1500.0), 0));
         assert_eq!(known(&pauses("swap", "uniform(1s, 3s)")), (Some(3000.0), 0));
         assert_eq!(known(&pauses("swap", "exponential(1s)")), (None, 1));
+    }
+
+    #[test]
+    fn a_repeated_stall_of_a_master_counts_like_a_pause() {
+        let stalls = |target| {
+            known(&format!(
+                "weather.fault = [{{ stall = '{target}', rate = '1/h', for = '4s' }}]"
+            ))
+        };
+        assert_eq!(stalls("one:master"), known(&pauses("swap", "4s")));
+        assert_eq!(stalls("one:replica"), (None, 1));
     }
 
     #[test]
