@@ -31,9 +31,6 @@ pub(crate) struct CheckArguments {
     drills: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
-    /// The settings for a list of nodes, as in import.
-    #[arg(long, value_name = "redis.conf")]
-    config: Vec<PathBuf>,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
     engine: Option<ServerVersion>,
@@ -127,14 +124,11 @@ fn imported(
     index: usize,
 ) -> Result<Option<Imported>, Exit> {
     if !crate::cluster::is_real(path) {
-        if !arguments.config.is_empty() {
-            return Err(Exit::Usage
-                .because("--config is for a list of nodes. A drill has its settings in its file"));
-        }
+        arguments.cluster.refuse_unused_config()?;
         return Ok(None);
     }
     let source = SourceArguments::of(path, &arguments.cluster.access)
-        .with_settings(&arguments.config, arguments.engine);
+        .with_settings(&arguments.cluster.config, arguments.engine);
     let import = Import::read(&source, "imported")?;
     let folder = match index {
         0 => arguments.out.clone(),

@@ -20,13 +20,37 @@ pub(crate) struct ClusterArguments {
     /// times and limits are scaled to its node-timeout.
     #[arg(id = "cluster", long, value_name = "CLUSTER")]
     pub(crate) file: Option<PathBuf>,
+    /// The settings of a real cluster: a redis.conf, or the output of CONFIG GET. Give it once for each file.
+    #[arg(long, value_name = "redis.conf")]
+    pub(crate) config: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) access: AccessArguments,
+    #[arg(skip)]
+    is_imported: bool,
 }
 
 impl ClusterArguments {
     /// Replaces `--cluster` and the command's `own` cluster by drills. `out` is its folder.
     pub(crate) fn import(
+        &mut self,
+        own: Option<&mut PathBuf>,
+        out: Option<&Path>,
+    ) -> Result<(), Exit> {
+        self.import_beside_inputs(own, out)?;
+        self.refuse_unused_config()
+    }
+
+    pub(crate) fn refuse_unused_config(&self) -> Result<(), Exit> {
+        if self.is_imported || self.config.is_empty() {
+            return Ok(());
+        }
+        Err(Exit::Usage.because(
+            "--config is for a list of nodes or an address. A drill has its settings in its file",
+        ))
+    }
+
+    /// For a command whose other inputs can use `--config` too.
+    pub(crate) fn import_beside_inputs(
         &mut self,
         own: Option<&mut PathBuf>,
         out: Option<&Path>,
@@ -37,7 +61,9 @@ impl ClusterArguments {
             .chain(own)
             .filter(|given| is_real(given))
         {
-            *given = save(given, &self.access, out)?;
+            let source = SourceArguments::of(given, &self.access).with_settings(&self.config, None);
+            *given = save(&source, out)?;
+            self.is_imported = true;
         }
         Ok(())
     }
@@ -83,8 +109,8 @@ fn is_node_list(path: &Path) -> bool {
 }
 
 /// The name of the file follows from its text, so that a later import leaves the commands of this result intact.
-fn save(given: &Path, access: &AccessArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
-    let import = Import::read(&SourceArguments::of(given, access), "imported")?;
+fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
+    let import = Import::read(source, "imported")?;
     let diagnosis = &import.examined.diagnosis;
     if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
         ViewArguments::default().report(&import.screen(out.unwrap_or(Path::new(REPAIR_FOLDER))));

@@ -178,12 +178,12 @@ fn import_clusters(command: &mut Command) -> Result<(), Exit> {
         Command::Run(run) => run.cluster.import(None, run.out.as_deref()),
         Command::Serve(serve) => serve.cluster.import(None, serve.out.as_deref()),
         Command::Sweep(sweep) => sweep.cluster.import(None, sweep.out.as_deref()),
-        Command::Check(check) => check.cluster.import(None, Some(&check.out)),
+        Command::Check(check) => check.cluster.import_beside_inputs(None, Some(&check.out)),
         Command::Runbook(runbook) => runbook.prediction.cluster.import(None, None),
         Command::Incident(incident) => incident
             .prediction
             .cluster
-            .import(None, incident.out.as_deref()),
+            .import_beside_inputs(None, incident.out.as_deref()),
         Command::Tune(tune) => tune
             .cluster
             .import(tune.drill.as_mut(), tune.out.as_deref()),

@@ -52,6 +52,7 @@ impl Folder {
         let folder = Self(tempfile::tempdir().unwrap());
         folder.write("mine.toml", DRILL);
         folder.write("nodes.txt", NODES);
+        folder.write("redis.conf", "cluster-node-timeout 4321");
         folder
     }
 
@@ -185,7 +186,7 @@ fn each_command_imports_an_address_or_a_list_and_keeps_that_drill() {
     );
     let address = format!("127.0.0.1:{} -a swordfish", served.port());
     for name in with("--cluster <") {
-        for (cluster, nodes) in [(address.as_str(), 6), ("nodes.txt", 1)] {
+        for (cluster, nodes) in [(address.as_str(), 6), ("nodes.txt --config redis.conf", 1)] {
             // A mistake ends the command right after its import.
             let rest = match name.as_str() {
                 "tune" | "hunt" | "lab" => "--server ./missing",
@@ -200,6 +201,7 @@ fn each_command_imports_an_address_or_a_list_and_keeps_that_drill() {
             let drill = folder
                 .read(file.unwrap_or_else(|| panic!("redrill {name} {rest} {cluster}\n{said}")));
             assert_eq!(drill.matches("[[cluster.node]]").count(), nodes, "{name}");
+            assert_eq!(drill.contains("timeout = 4321"), nodes == 1, "{name}");
             assert!(!drill.contains("swordfish"), "{name}");
         }
     }
@@ -219,6 +221,14 @@ fn a_cluster_in_place_of_a_drill_gets_a_hint() {
             "{command}\n{said}"
         );
     }
+}
+
+#[test]
+fn settings_without_a_real_cluster_are_refused() {
+    assert_eq!(
+        Folder::new().run("tune mine.toml --config redis.conf").code,
+        2
+    );
 }
 
 #[test]

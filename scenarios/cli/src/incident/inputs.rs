@@ -162,7 +162,7 @@ fn knowledge(arguments: &IncidentArguments, cluster: &mut RealCluster) -> Result
         let text = redrill::read_text(path)?;
         known.nodes = Some(nodes(&text, &shown).map_err(|error| error.explain(&shown, &text))?);
     }
-    for path in &arguments.config {
+    for path in &arguments.prediction.cluster.config {
         let shown = path.display().to_string();
         let text = import::configuration(path)?;
         let name = if arguments.hide_addresses {

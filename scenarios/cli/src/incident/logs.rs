@@ -105,6 +105,8 @@ fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
     logs.chain(arguments.nodes.iter().map(|path| given("node-list", path)))
         .chain(
             arguments
+                .prediction
+                .cluster
                 .config
                 .iter()
                 .map(|path| given("configuration", path)),

@@ -45,9 +45,6 @@ pub(crate) struct IncidentArguments {
     /// To get a repair for a list, give it without this option.
     #[arg(long, value_name = "FILE")]
     nodes: Option<PathBuf>,
-    /// The settings of the nodes: a redis.conf, or the output of CONFIG GET. Can be given several times.
-    #[arg(long, value_name = "redis.conf")]
-    config: Vec<PathBuf>,
     /// Repair the shard of this node with its copy, although another one may be newer. Can be given for each shard.
     #[arg(long, value_name = "NODE")]
     keep: Vec<String>,

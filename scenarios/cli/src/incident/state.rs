@@ -200,7 +200,10 @@ fn add_used(arguments: &IncidentArguments, state: &Sorted, found: &mut Found) {
     let more = parts.len().saturating_sub(MOST_FILES);
     parts.truncate(MOST_FILES);
     parts.extend((more > 0).then(|| format!("and {more} more")));
-    parts.extend((!arguments.config.is_empty()).then(|| "the settings of --config".to_owned()));
+    parts.extend(
+        (!arguments.prediction.cluster.config.is_empty())
+            .then(|| "the settings of --config".to_owned()),
+    );
     found
         .basis
         .extend((!parts.is_empty()).then(|| format!("Read {}.", parts.join("; "))));
