@@ -108,7 +108,7 @@ fn is_node_list(path: &Path) -> bool {
     })
 }
 
-/// The name of the file follows from its text, so that a later import leaves the commands of this result intact.
+/// The name of the file follows from its keys, so that a later import leaves the commands of this result intact.
 fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let import = Import::read(source, "imported")?;
     let diagnosis = &import.examined.diagnosis;
@@ -117,7 +117,12 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     }
     import.check_start()?;
     let text = &import.examined.drill.text;
-    let name = format!("cluster-{:08x}.toml", xxh3_64(text.as_bytes()) as u32);
+    // Comments have figures of the moment, such as the lag.
+    let keys = text
+        .parse::<toml::Table>()
+        .or_exit(Exit::InvalidDrill)?
+        .to_string();
+    let name = format!("cluster-{:08x}.toml", xxh3_64(keys.as_bytes()) as u32);
     let file = out.unwrap_or(Path::new("redrill-out")).join(name);
     files::write_text(&file, text).or_exit(Exit::Usage)?;
     output::message(&format!("imported the cluster as {}", file.display()));
