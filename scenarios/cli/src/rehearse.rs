@@ -16,6 +16,7 @@ use redrill::reports::html::rehearsal_report;
 use redrill::reports::rehearsal::Rehearsal;
 use redrill::reports::rehearsal::limits::Limit;
 use redrill::reports::summary::command_line;
+use redrill::sim::scenario::Measure;
 use redrill::sim::scenario::passwords::shown_override;
 use redrill::sim::words::list;
 
@@ -152,6 +153,11 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
     let mut changes = kubernetes::overrides(pods.as_ref(), &file, &arguments.set, false)?;
     changes.extend(source.and_then(|_| arguments.source.access_override()));
     let cluster = Drill::from_file_on(&file, &changes, servers)?;
+    if arguments.require.is_empty() && source.is_some() && limits_outage_or_loss(&cluster) {
+        output::message(
+            "note: [expect] is for the steps of the drill. Give the limits of a rehearsal with --expect",
+        );
+    }
     let style = ProgressStyle::with_template("{spinner} {pos} runs, {elapsed}  {msg}");
     let bar = ProgressBar::no_length()
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
@@ -199,6 +205,16 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
         None => join(found),
     };
     Ok((finished, import))
+}
+
+fn limits_outage_or_loss(drill: &Drill) -> bool {
+    let mut limits = drill.scenario().expectations.iter();
+    limits.any(|limit| {
+        matches!(
+            limit.measure,
+            Measure::CoverageGap | Measure::LostAckedWrites
+        )
+    })
 }
 
 /// An override of `[config]` does not reach the nodes that have a value of their own.

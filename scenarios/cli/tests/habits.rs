@@ -285,6 +285,16 @@ fn the_same_limits_work_in_each_command() {
 }
 
 #[test]
+fn a_rehearsal_says_that_it_does_not_use_the_limits_of_its_drill() {
+    for limit in ["", "expect.outage = 'max < 1s'"] {
+        let folder = Folder::new();
+        folder.write("mine.toml", &format!("{DRILL}\n{limit}"));
+        let said = folder.run(use_of("rehearse").unwrap()).err;
+        assert_eq!(said.contains("with --expect"), !limit.is_empty(), "{said}");
+    }
+}
+
+#[test]
 fn the_command_of_a_run_that_fails_in_a_search_fails_too() {
     let folder = Folder::new();
     let printed = folder.run("sweep mine.toml --find config.cluster-node-timeout=500..600 --expect failovers==0 --seeds 1").out;
