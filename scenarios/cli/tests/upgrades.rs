@@ -32,6 +32,7 @@ fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
     let done = upgrade(DRILL, &["--from", "redis-7.4", "--to", "redis-8.8"]);
     assert_eq!((done.code, done.err.as_str()), (0, ""), "{}", done.out);
     let said = words(&done.out);
+    assert!(!said.contains("shards were restarted"), "{said}");
     for sentence in [
         "mine: from redis-7.4 to redis-8.8",
         "The upgrade Replicas first: safe.",
@@ -221,7 +222,9 @@ fn a_master_without_a_replica_is_upgraded_too() {
     let done = with_a_lone_master("");
     let said = words(&done.out);
     assert!(
-        said.contains("upgrade-unsafe") && !said.contains("repaired"),
+        said.contains("upgrade-unsafe")
+            && said.contains("3 of the 4 shards")
+            && !said.contains("repaired"),
         "{said}{}",
         done.err
     );

@@ -15,7 +15,8 @@ use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
 /// At most this many shards are upgraded. The others would behave in the same way.
-const SHARDS: usize = 3;
+#[doc(hidden)]
+pub const SHARDS: usize = 3;
 
 /// The cluster is left alone before the first restart, µs.
 const CALM_US: u64 = 10_000_000;

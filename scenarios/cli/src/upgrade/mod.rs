@@ -13,7 +13,7 @@ use redrill::reports::sweep::compare::{Comparison, Results};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{counted, grouped, time};
 use redrill::sim::scenario::{Measure, Statistic, Step, StepAction, Trigger, Unit};
-use redrill::upgrade::{Differences, Order, Rollout, roll_out};
+use redrill::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
 use redrill_node::{Engine, ServerVersion};
 use serde::Serialize;
 
@@ -162,12 +162,16 @@ fn compare(
     let mut found = conclusions::of_rollouts(&rollouts, &way_back);
     found.extend(conclusions::of_servers(before.scenario(), &differences));
     let runs = counted(seeds.end - seeds.start, "run");
+    let sample = match before.scenario().cluster.masters().count() {
+        ..=SHARDS => String::new(),
+        all => format!(" Only {SHARDS} of the {all} shards were restarted."),
+    };
     let repaired = troubles(before).next().map_or(
         "",
         |_| " The restarts assume that the cluster was repaired first.",
     );
     let basis = format!(
-        "Simulated: {drill}: from {} to {}; {runs} each.{repaired}",
+        "Simulated: {drill}: from {} to {}; {runs} each.{sample}{repaired}",
         from.name(),
         to.name()
     );
