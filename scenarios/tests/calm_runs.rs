@@ -23,6 +23,18 @@ fn an_upper_limit_is_met_if_nothing_went_wrong() {
 }
 
 #[test]
+fn a_limit_that_is_met_without_any_fault_gets_no_warning() {
+    let limit = "write-gap = 'max < 1s'";
+    assert_eq!(outcome("", limit), Pass);
+    assert!(
+        Drill::parse(&format!("expect.{limit}"))
+            .unwrap()
+            .warnings()
+            .is_empty()
+    );
+}
+
+#[test]
 fn a_lower_limit_needs_a_value() {
     assert_eq!(
         outcome(DEAD_REPLICA, "failover-time = 'min > 1s'"),

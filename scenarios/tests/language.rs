@@ -124,7 +124,9 @@ fn library_drills_start_with_their_question() {
 #[test]
 fn an_expectation_that_cannot_be_met_causes_a_warning() {
     let warned = |line: &str| {
-        let text = format!("[config]\ncluster-node-timeout = 5000\n[expect]\n{line}\n");
+        let text = format!(
+            "[config]\ncluster-node-timeout = 5000\n[expect]\n{line}\n[[step]]\nat = '1s'\ncrash = 'm1'"
+        );
         let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
         let warnings = loaded.warnings.iter().map(|warning| warning.render(STYLE));
         warnings.collect::<String>()
@@ -141,7 +143,7 @@ fn an_expectation_that_cannot_be_met_causes_a_warning() {
 fn a_failover_that_only_valkey_9_can_do_in_time_causes_no_warning_there() {
     let warnings = |engine: &str| {
         let text = format!(
-            "engine = '{engine}'\nconfig.cluster-node-timeout = 500\nexpect.failover-time = 'min < 950ms'"
+            "engine = '{engine}'\nconfig.cluster-node-timeout = 500\nexpect.failover-time = 'min < 950ms'\nstep = [{{ at = '1s', crash = 'm1' }}]"
         );
         let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
         loaded.warnings.len()

@@ -95,11 +95,7 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
 /// Whether a limit is sure to measure a failure that only an ordinary failover can end in time.
 fn waits_for_protocol(limit: &Expectation, scenario: &Scenario) -> bool {
     let Some(failure) = first_failure(scenario) else {
-        // Without any fault, these measures have no value that could meet a limit.
-        return scenario.steps.is_empty()
-            && scenario.weather.is_calm()
-            && !scenario.has_exam
-            && limit.measure != Measure::CoverageGap;
+        return false;
     };
     let has_one_timeout = (0..scenario.cluster.nodes.len()).all(|node| {
         scenario.config_of(node).node_timeout_us() == scenario.config.node_timeout_us()
