@@ -201,7 +201,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
                 arguments.format,
                 arguments.details,
                 &swept,
-                Some(&folder),
+                (written == Exit::Pass).then_some(&folder),
             ))
         }
         Ok((swept, Some(why))) => report_incomplete(arguments, &swept, &sweep, &folder, why),

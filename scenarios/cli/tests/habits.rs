@@ -359,6 +359,18 @@ fn a_saved_summary_does_not_make_the_report_beside_it_ours() {
 }
 
 #[test]
+fn a_sweep_names_no_report_that_it_could_not_write() {
+    let folder = Folder::new();
+    folder.write("report.html", "mine");
+    let done = folder.run(&format!("{} --out .", use_of("sweep").unwrap()));
+    assert!(
+        done.code == 2 && !done.out.contains("report.html"),
+        "{}",
+        done.out
+    );
+}
+
+#[test]
 fn a_journal_replaces_no_other_file_of_its_name() {
     let folder = Folder::new();
     folder.write("runs.ndjson", "mine");
