@@ -51,10 +51,10 @@ fn limit(text: &str) -> Option<Limit> {
 /// `--require` took `= none` for `<= 0`.
 fn in_todays_spelling(limit: &str) -> String {
     let limit = limit.replace("none", "0");
-    match limit.trim_start().strip_prefix('=') {
-        Some(bound) => format!("<={}", bound.trim_start_matches('=')),
-        None => limit,
+    if limit.contains(['<', '>']) {
+        return limit;
     }
+    limit.replace("==", "=").replace('=', "<=")
 }
 
 #[cfg(test)]
@@ -72,6 +72,7 @@ mod tests {
             Ok(vec![(30_000.0, false), (0.0, true)])
         );
         assert_eq!(read("loss == none"), read("lost-acked-writes count == 0"));
+        assert_eq!(read("loss max = 0"), Ok(vec![(0.0, true)]));
         for wrong in ["", "outage > 3s", "outage < 30", "latency < 1s", "loss < 0"] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
