@@ -82,9 +82,8 @@ pub(crate) fn upper_limit(text: &str, measure: AnyMeasure) -> Result<Goal<AnyMea
     let end = text.trim_end().len();
     let bound_at = end - bound_text.len();
     let (statistic, bound) = match bound_text.find('/') {
-        Some(slash) if written.is_empty() => {
-            rate(bound_text, slash, measure).map_err(|error| with_position(error, bound_at..end))?
-        }
+        Some(slash) if written.is_empty() => rate(bound_text, slash, measure)
+            .map_err(|error| error.shifted(bound_at, bound_text.len()))?,
         Some(slash) => {
             return Err(ParseError::new(
                 "a statistic cannot be combined with a rate",
@@ -108,13 +107,6 @@ pub(crate) fn upper_limit(text: &str, measure: AnyMeasure) -> Result<Goal<AnyMea
         bound,
         text: text.to_owned(),
     })
-}
-
-fn with_position(error: ParseError, range: Range<usize>) -> ParseError {
-    match error.range {
-        Some(_) => error.shifted(range.start, range.len()),
-        None => error.at(range),
-    }
 }
 
 pub(crate) fn name_in(text: &str) -> Range<usize> {
@@ -193,7 +185,7 @@ fn rate(text: &str, slash: usize, measure: AnyMeasure) -> Result<(GoalStatistic,
             expectations::number(amount, "expected a number")
         }
     };
-    let amount = amount.map_err(|error| with_position(error, 0..slash))?;
+    let amount = amount.map_err(|error| error.shifted(0, slash))?;
     Ok((GoalStatistic::PerDay, amount / days))
 }
 
