@@ -1,6 +1,7 @@
 //! A search in words: where runs miss the limits, what "never" means, and a run from each side.
 
-use litemap::LiteMap;
+use std::collections::BTreeMap;
+
 use tiny_sort::stable::sort_by_key;
 
 use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
@@ -83,7 +84,7 @@ impl Breaks {
 
     /// Why runs have failed, the most frequent reason first.
     fn reasons(&self) -> Vec<(&str, usize)> {
-        let mut reasons: LiteMap<&str, usize> = LiteMap::new();
+        let mut reasons: BTreeMap<&str, usize> = BTreeMap::new();
         let runs = self.data.trials.runs().map(|(_, run)| run);
         for why in runs
             .filter(|run| has_missed(run))
