@@ -268,8 +268,8 @@ impl Page<'_> {
         others
     }
 
-    /// The chosen value of each axis. If today's is unknown, also those that do as well in each combination, so that nobody
-    /// changes it for nothing.
+    /// Returns the values to advise for each axis. If the user's value is unknown, we add the values that tie with the chosen
+    /// one, so that the user can keep theirs. Every combination of the returned values ties with the chosen configuration.
     fn chosen_values(&self, chosen: usize) -> Vec<Vec<&str>> {
         let data = &self.sweep.data;
         let (as_good, allowed) = (
