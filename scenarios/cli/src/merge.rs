@@ -1,5 +1,6 @@
 //! `redrill merge`: puts the parts of a sweep, a search, a tuning or a hunt together.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use redrill::hunt::HuntReport;
@@ -10,7 +11,6 @@ use redrill::reports::search::{Breaks, SearchData, Trials};
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{MergeError, Sweep, SweepData};
 use redrill::reports::tuning::{Tuning, TuningData};
-use rustc_hash::FxHashSet;
 
 use super::trials::{self, SEARCH_FILE, TUNING_FILE, View};
 use super::{Exit, Format, files, hunt, output, saved};
@@ -142,7 +142,7 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exi
         ));
     }
     let mut whole = HuntReport::default();
-    let mut digests = FxHashSet::default();
+    let mut digests = BTreeSet::new();
     for (part, folder) in parts.into_iter().zip(&arguments.parts) {
         let folder = folder.display();
         let is_known = part.parts.iter().any(|it| whole.parts.contains(it));
