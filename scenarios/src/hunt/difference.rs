@@ -4,10 +4,10 @@
 //! compare what the nodes decided, and how often. The first decision that the good run does not have as often is
 //! where the bad run went wrong, or the first consequence of it.
 
-use litemap::LiteMap;
 use redrill_node::Fact;
 use redrill_sim::WorldKind;
 use redrill_sim::trace::{Event, Trace};
+use rustc_hash::FxHashMap;
 
 use super::case::Case;
 
@@ -107,8 +107,8 @@ fn without_numbers(words: &str) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-fn counts(decisions: &[Decision]) -> LiteMap<String, i64> {
-    let mut counts = LiteMap::new();
+fn counts(decisions: &[Decision]) -> FxHashMap<String, i64> {
+    let mut counts = FxHashMap::default();
     for (_, decision, _) in decisions {
         *counts.entry(decision.clone()).or_default() += 1;
     }

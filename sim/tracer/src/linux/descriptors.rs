@@ -12,7 +12,6 @@ use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::{fs, io};
 
-use litemap::LiteMap;
 use rustc_hash::FxHashMap;
 
 use super::call::{Answer, Call, Outcome, returns};
@@ -45,7 +44,7 @@ pub(super) struct Objects {
     pub(super) name: String,
     listener: UnixListener,
     hangups: Hangups,
-    placeholders: LiteMap<ObjectId, Placeholder>,
+    placeholders: FxHashMap<ObjectId, Placeholder>,
     by_inode: FxHashMap<u64, ObjectId>,
     last: ObjectId,
     pub(super) changes: u64,
@@ -73,7 +72,7 @@ impl Objects {
             name,
             listener,
             hangups: Hangups::new()?,
-            placeholders: LiteMap::new(),
+            placeholders: FxHashMap::default(),
             by_inode: FxHashMap::default(),
             last: 0,
             changes: 0,

@@ -30,7 +30,7 @@ pub(super) struct Connections {
     hosts: Hosts,
     pub(super) recorder: Rc<RefCell<Recorder>>,
     clients: LiteMap<ClientNumber, ObservedClient>,
-    to_nodes: LiteMap<SocketId, ToNode>,
+    to_nodes: BTreeMap<SocketId, ToNode>,
     /// `None` if the run takes no control requests.
     requests: Option<BTreeMap<SocketId, Exchange>>,
 }
@@ -59,7 +59,7 @@ impl Connections {
             hosts,
             recorder,
             clients: LiteMap::new(),
-            to_nodes: LiteMap::new(),
+            to_nodes: BTreeMap::new(),
             requests: takes_requests.then(BTreeMap::new),
         }
     }

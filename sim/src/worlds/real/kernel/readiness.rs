@@ -9,8 +9,8 @@
 use std::collections::VecDeque;
 use std::sync::atomic::Ordering::Relaxed;
 
-use litemap::LiteMap;
 use redrill_process::shim::NO_DEADLINE;
+use rustc_hash::FxHashMap;
 
 use super::errno::{EAGAIN, EBADF, EINTR};
 use super::objects::{Object, PIPE_BYTES};
@@ -33,7 +33,7 @@ const LATE_NS: i64 = ns(CRON_TAKES_US as u64);
 #[derive(Default)]
 pub(super) struct Epoll {
     /// The events that are asked for, and the user data.
-    watches: LiteMap<ObjectId, (u32, i64)>,
+    watches: FxHashMap<ObjectId, (u32, i64)>,
     /// Those that may be ready.
     ready: VecDeque<ObjectId>,
 }

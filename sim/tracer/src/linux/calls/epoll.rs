@@ -6,6 +6,7 @@ use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
 use litemap::LiteMap;
+use rustc_hash::FxHashMap;
 
 use super::poll::{masked, timeout_of_ms};
 use crate::Network;
@@ -22,7 +23,7 @@ pub(in crate::linux) type WatchKey = (i32, ObjectId);
 
 #[derive(Default)]
 pub(in crate::linux) struct Epoll {
-    watches: LiteMap<WatchKey, Watch>,
+    watches: FxHashMap<WatchKey, Watch>,
     queued: VecDeque<WatchKey>,
     /// The epolls that this one watches, by descriptor, with the data of their event.
     inner: LiteMap<i32, (Weak<RefCell<Epoll>>, u64)>,
