@@ -222,21 +222,27 @@ fn a_master_without_a_replica_is_upgraded_too() {
     let done = with_a_lone_master("");
     let said = words(&done.out);
     assert!(
-        said.contains("upgrade-unsafe")
-            && said.contains("3 of the 4 shards")
-            && !said.contains("repaired"),
+        said.contains("upgrade-unsafe") && said.contains("3 of the 4 shards"),
         "{said}{}",
         done.err
     );
 }
 
 #[test]
-fn a_cluster_with_a_dead_node_is_refused() {
-    let done = with_a_lone_master("state = 'down'");
-    assert!(
-        done.code == 3 && done.err.contains("repair it first"),
-        "{}{}",
-        done.out,
-        done.err
-    );
+fn a_cluster_whose_replica_cannot_take_over_is_refused() {
+    for state in ["down", "gone", "empty", "out-of-sync"] {
+        let done = with_a_lone_master(&format!("state = '{state}'"));
+        let said = words(&done.err);
+        assert!(
+            done.code == 3 && said.contains(&format!("r2 has the state \"{state}\"")),
+            "{}{said}",
+            done.out
+        );
+    }
+}
+
+#[test]
+fn a_restart_before_the_drill_does_not_make_its_cluster_broken() {
+    let done = with_a_lone_master("[[step]]\nbefore = true\ncrash = 'r1'\nrestart-after = '1s'");
+    assert_eq!(done.code, 0, "{}", done.err);
 }

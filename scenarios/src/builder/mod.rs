@@ -413,6 +413,19 @@ impl Drill {
         &self.loaded.warnings
     }
 
+    /// The first node that the drill describes as down or out of sync, with its `state`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn troubled_node(&self) -> Option<(&str, &'static str)> {
+        let mut nodes = self
+            .scenario()
+            .cluster
+            .nodes
+            .iter()
+            .zip(&self.loaded.troubles);
+        nodes.find_map(|(node, trouble)| Some((node.name.as_str(), trouble.condition?.word())))
+    }
+
     /// What its runs assume for the values that are `"unknown"`, as clauses.
     #[doc(hidden)]
     #[must_use]

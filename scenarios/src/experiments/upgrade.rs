@@ -14,7 +14,7 @@ use redrill_sim::{RunError, WorldKind, in_parallel, run};
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
-/// At most this many shards are upgraded. The others would behave in the same way.
+/// At most this many shards are upgraded, so that a large cluster does not take longer.
 #[doc(hidden)]
 pub const SHARDS: usize = 3;
 

@@ -12,7 +12,7 @@ use redrill::reports::summary::Summary;
 use redrill::reports::sweep::compare::{Comparison, Results};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{counted, grouped, time};
-use redrill::sim::scenario::{Measure, Statistic, Step, StepAction, Trigger, Unit};
+use redrill::sim::scenario::{Measure, Statistic, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
 use redrill_node::{Engine, ServerVersion};
 use serde::Serialize;
@@ -30,7 +30,8 @@ use crate::sweep::Seeds;
 /// replicas first and with the masters first, and the way back to the old version. Also lists the known bugs that
 /// the new version fixes or adds.
 ///
-/// This is a report without a verdict: the exit code is 0 even if no order is safe.
+/// This is a report without a verdict: the exit code is 0 even if no order is safe. It is 3 if a node is down or
+/// out of sync.
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpgradeArguments {
     /// The drill: a file, or a name from `redrill drills`; or HOST:PORT, or a list of nodes.
@@ -101,10 +102,10 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
         &arguments.set,
     );
     let before = files::checked(Drill::from_file_with(&arguments.drill, &changes))?;
-    if troubles(&before).any(|step| matches!(step.action, StepAction::Crash { .. })) {
-        return Err(Exit::InvalidDrill.because(
-            "a node of this cluster is down, so an upgrade cannot be judged. Give the cluster to `redrill check`, and repair it first",
-        ));
+    if let Some((node, state)) = before.troubled_node() {
+        return Err(Exit::InvalidDrill.because(format!(
+            "{node} has the state \"{state}\", so an upgrade cannot be judged. Give the cluster to `redrill check`, and repair it first"
+        )));
     }
     let to = arguments.to.name();
     let after = before
@@ -123,15 +124,6 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
         return Err(Exit::Usage.because(error));
     }
     compare(arguments, &before, &after, engines).or_exit(Exit::NothingRan)
-}
-
-/// What is wrong with the cluster before the drill begins.
-fn troubles(drill: &Drill) -> impl Iterator<Item = &Step> {
-    drill
-        .scenario()
-        .steps
-        .iter()
-        .filter(|step| step.trigger == Trigger::Before)
 }
 
 fn compare(
@@ -166,12 +158,8 @@ fn compare(
         ..=SHARDS => String::new(),
         all => format!(" Only {SHARDS} of the {all} shards were restarted."),
     };
-    let repaired = troubles(before).next().map_or(
-        "",
-        |_| " The restarts assume that the cluster was repaired first.",
-    );
     let basis = format!(
-        "Simulated: {drill}: from {} to {}; {runs} each.{sample}{repaired}",
+        "Simulated: {drill}: from {} to {}; {runs} each.{sample}",
         from.name(),
         to.name()
     );
