@@ -16,13 +16,43 @@ const HIDDEN: &str = ".redrill";
 
 const DEFAULT_FOLDERS: [&str; 3] = ["redrill-out", "redrill-hunt", "redrill-verify"];
 
-/// Each folder of results has one of these files, with these words near its start.
-const SIGNS: [(&str, &str); 5] = [
-    ("report.html", " · redrill</title>"),
-    ("summary.json", "\"drill\":"),
-    ("sweep.json", "\"drill\":"),
-    ("hunt.json", "\"hunted\""),
-    ("calibration.json", "\"cell\""),
+/// A file that shows that its folder has a result.
+struct Sign {
+    name: &'static str,
+    /// They stand near its start.
+    words: &'static str,
+    /// The endings of the files that its command wrote. Users also save our JSON themselves, beside their scripts and drills.
+    endings: &'static [&'static str],
+}
+
+const SIGNS: [Sign; 5] = [
+    Sign {
+        name: "report.html",
+        words: " · redrill</title>",
+        endings: &[
+            "html", "json", "ndjson", "csv", "svg", "png", "log", "md", "toml", "sh",
+        ],
+    },
+    Sign {
+        name: "summary.json",
+        words: "\"drill\":",
+        endings: &["html", "json", "ndjson", "svg", "png", "log"],
+    },
+    Sign {
+        name: "sweep.json",
+        words: "\"drill\":",
+        endings: &["html", "json", "ndjson", "csv", "svg", "png"],
+    },
+    Sign {
+        name: "hunt.json",
+        words: "\"hunted\"",
+        endings: &["html", "json", "ndjson", "svg", "png", "log", "toml"],
+    },
+    Sign {
+        name: "calibration.json",
+        words: "\"cell\"",
+        endings: &["html", "json", "svg", "png", "md"],
+    },
 ];
 const START_BYTES: u64 = 8192;
 
@@ -72,19 +102,20 @@ fn give_up(path: &Path, hash: &str) -> io::Result<()> {
 }
 
 fn is_of_old_release(path: &Path) -> bool {
-    // Users also save our JSON themselves, beside a report of their own.
     let lacks_its_sign = SIGNS
         .iter()
-        .any(|(name, words)| path.ends_with(name) && !has_near_start(path, words));
+        .any(|sign| path.ends_with(sign.name) && !has_near_start(path, sign.words));
+    let ending = path.extension().unwrap_or_default();
     path.ancestors().skip(1).take(DEPTH).any(|folder| {
-        let has_sign = |(name, words): &(&str, &str)| {
-            let file = folder.join(name);
+        let has_sign = |sign: &Sign| {
+            let file = folder.join(sign.name);
             let old = if hashes_of(&file).exists() {
                 copy_of(&file)
             } else {
                 file
             };
-            has_near_start(&old, words)
+            sign.endings.iter().any(|written| ending == *written)
+                && has_near_start(&old, sign.words)
         };
         DEFAULT_FOLDERS.iter().any(|name| folder.ends_with(name))
             || !lacks_its_sign && SIGNS.iter().any(has_sign)

@@ -347,15 +347,19 @@ fn no_command_replaces_or_removes_a_file_of_the_user() {
 }
 
 #[test]
-fn a_saved_summary_does_not_make_the_report_beside_it_ours() {
-    let folder = Folder::new();
-    folder.write(
-        "summary.json",
-        &folder.run("run mine.toml --format json").out,
-    );
-    folder.write("report.html", "mine");
-    assert_eq!(folder.run("run mine.toml --out .").code, 2);
-    assert_eq!(folder.read("report.html"), "mine");
+fn a_saved_summary_does_not_make_a_report_or_a_script_beside_it_ours() {
+    let summary = Folder::new().run("run mine.toml --format json").out;
+    for (command, file) in [
+        ("run", "report.html"),
+        ("rehearse", "plan.sh"),
+        ("rehearse", "cluster.toml"),
+    ] {
+        let folder = Folder::new();
+        folder.write("summary.json", &summary);
+        folder.write(file, "mine");
+        folder.run(&format!("{} --out .", use_of(command).unwrap()));
+        assert_eq!(folder.read(file), "mine", "{file}");
+    }
 }
 
 #[test]
