@@ -26,7 +26,7 @@ pub(crate) struct Source {
     pub(crate) name: String,
     /// As messages show it: each byte of a password is a `*`, so that all positions stay.
     pub(crate) text: Arc<str>,
-    written: Arc<str>,
+    pub(super) written: Arc<str>,
 }
 
 /// All texts that a drill is read from. The first one is the drill file.

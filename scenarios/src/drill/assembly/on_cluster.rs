@@ -8,7 +8,7 @@ use super::layout::Renaming;
 use super::times;
 use crate::drill::DrillFile;
 use crate::drill::diagnostic::{Diagnostics, Draft};
-use crate::drill::library::LibraryDrill;
+use crate::drill::library;
 use crate::drill::source::{Sources, Span};
 use crate::drill::tree::{self, Entry, Table, Value};
 use crate::drill::validate::{has_long_lists, layout};
@@ -65,9 +65,10 @@ pub(super) fn merge(
     if let (Some(own), Some(other)) = (layout(drill, sources), layout(&cluster, sources)) {
         Renaming::new(&own, &other).apply(drill, diagnostics);
     }
-    let is_of_library = drill
-        .get("expect")
-        .is_some_and(|limits| LibraryDrill::named(&sources.of(limits.key.span).name).is_some());
+    let is_of_library = drill.get("expect").is_some_and(|limits| {
+        let source = sources.of(limits.key.span);
+        library::is_of_library(&source.name, &source.written)
+    });
     for warning in times::follow(drill, &cluster) {
         if !is_of_library {
             diagnostics.add(warning);

@@ -19,9 +19,18 @@ macro_rules! library {
     };
 }
 
+/// A user's file can have the name of one of our drills.
+pub(crate) fn is_of_library(name: &str, text: &str) -> bool {
+    LibraryDrill::named(name).is_some_and(|drill| drill.text == text)
+        || numbered(name) == Some(text)
+}
+
 /// The text that a drill had while its steps were written out for each node. Commands with `--set step.4.at=41s` refer to it.
 pub(crate) fn with_numbered_steps(name: &str, text: &str) -> Option<&'static str> {
-    LibraryDrill::named(name).filter(|it| it.text == text)?;
+    numbered(name).filter(|_| is_of_library(name, text))
+}
+
+fn numbered(name: &str) -> Option<&'static str> {
     match name {
         "rolling-restart" => Some(include_str!("numbered/rolling-restart.toml")),
         "rolling-upgrade" => Some(include_str!("numbered/rolling-upgrade.toml")),

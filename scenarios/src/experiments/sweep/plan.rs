@@ -15,7 +15,7 @@ use super::journal::Finished;
 use super::runner::Wanted;
 use super::variant::{Load, Variant};
 use super::weather_runs::Risks;
-use crate::drill::library::LibraryDrill;
+use crate::drill::library::is_of_library;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
 use crate::run::servers::RealServers;
 use crate::run::shard::Shard;
@@ -169,8 +169,7 @@ impl Sweep {
         let load = |set: &[String]| servers.parse(&file, set);
         let base = load(&arguments.fixed)?;
         let is_varied = |axis: &Axis| axis.values.len() > 1;
-        let mut has_own_grid = LibraryDrill::named(&file.shown)
-            .is_some_and(|it| it.text == file.text)
+        let mut has_own_grid = is_of_library(&file.shown, &file.text)
             && arguments.axes.iter().all(|it| it.path != NODE_TIMEOUT);
         if options.records.is_some()
             && !base.sweep.axes.iter().chain(&arguments.axes).any(is_varied)
