@@ -103,11 +103,18 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
     for values in ["no,yes", "yes,no"] {
         let set = format!("config.appendonly={values}");
         let with = |today: &str, set: &str| swept_drill(&format!("{today}{FAILURE}"), set, &[GAP]);
-        assert_says(
-            &with("config.appendonly = 'unknown'", &set),
-            &["keep yours"],
-            &["CONFIG SET"],
-        );
+        for unknown in [
+            "appendonly = 'unknown'",
+            "appendonly = 'unknown: no or yes'",
+            "appendonly = 'conflict: yes or no'",
+            "save = 'unknown'",
+        ] {
+            assert_says(
+                &with(&format!("config.{unknown}"), &set),
+                &["keep yours"],
+                &["CONFIG SET", "Change nothing"],
+            );
+        }
         assert_says(&with("", &set), &["Change nothing"], &["keep yours"]);
         let both = set + " and config.hz=20,30";
         assert_says(

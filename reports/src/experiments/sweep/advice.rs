@@ -11,9 +11,7 @@ use super::statistics::{MeasureStatistics, Statistics};
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
 use super::weather_runs::{by_seed, rates};
-use super::{
-    Axis, Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts,
-};
+use super::{Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts};
 use crate::results::summary::measures_of;
 
 /// Costs that differ by less than this share are the same in practice.
@@ -270,22 +268,9 @@ impl Sweep {
 
     /// How many of its values are not known to be today's.
     fn changes(&self, index: usize) -> usize {
-        let data = &self.data;
-        let Configuration {
-            value_indexes,
-            config,
-            ..
-        } = &data.configurations[index];
-        let is_kept = |(place, axis): &(usize, &Axis)| match data.current {
-            Some(current) => {
-                data.configurations[current].value_indexes[*place] == value_indexes[*place]
-            }
-            None => axis
-                .own
-                .as_ref()
-                .is_some_and(|own| config.get(axis.name()) == Some(&own.text)),
-        };
-        data.axes.len() - data.axes.iter().enumerate().filter(is_kept).count()
+        let axes = 0..self.data.axes.len();
+        axes.filter(|axis| self.data.has_todays_value(index, *axis) != Some(true))
+            .count()
     }
 
     /// The highest upper bound as a share of its limit, for a configuration that meets every objective.

@@ -250,6 +250,18 @@ impl SweepData {
         self.axes.iter().find(|axis| axis.is_fault())
     }
 
+    /// Whether a configuration keeps the drill's own value on this axis. `None` if that value is unknown.
+    fn has_todays_value(&self, configuration: usize, axis: usize) -> Option<bool> {
+        let asked = &self.configurations[configuration];
+        if let Some(today) = self.current {
+            return Some(
+                asked.value_indexes[axis] == self.configurations[today].value_indexes[axis],
+            );
+        }
+        let axis = &self.axes[axis];
+        Some(asked.config.get(axis.name()) == Some(&axis.own.as_ref()?.text))
+    }
+
     fn rules_out_all(&self) -> bool {
         let all = &self.configurations;
         !all.is_empty() && all.iter().all(Configuration::is_ruled_out)

@@ -78,8 +78,8 @@ pub struct Sweep {
     pub(super) jobs: usize,
     pub(super) shard: Shard,
     pub(super) base: Scenario,
-    /// Whether the drill calls a value unknown that an axis varies.
-    pub(super) varies_unknown: bool,
+    /// The paths of the axes on which the value of the real cluster is unknown.
+    pub(super) unknown_paths: Vec<String>,
     pub(super) configurations: Vec<PlannedConfiguration>,
     pub(super) warnings: Vec<Diagnostic>,
 }
@@ -184,6 +184,8 @@ impl Sweep {
             add_own_timeout(&mut axes, &base.scenario, &arguments);
         }
         let configurations = configurations(&axes, &base.scenario, &arguments.fixed, &load)?;
+        let paths = axes.iter().map(|axis| axis.path.clone());
+        let unknown_paths = paths.filter(|path| is_unknown(&base, path)).collect();
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,
             false => arguments.goals,
@@ -198,9 +200,7 @@ impl Sweep {
         let failures_per_year = options.failures_per_year.or(base.sweep.failures_per_year);
         Ok(Self {
             fixed: arguments.fixed,
-            varies_unknown: axes
-                .iter()
-                .any(|axis| base.unknowns.iter().any(|fact| fact.has_key(&axis.path))),
+            unknown_paths,
             axes,
             has_own_grid,
             goals,
@@ -362,6 +362,16 @@ pub(super) fn check_axes(axes: &[Axis]) -> Result<(), InvalidDrill> {
         );
     }
     Ok(())
+}
+
+/// An import that could not read the settings marks only the main ones as unknown. It knows the others no better.
+fn is_unknown(drill: &ParsedDrill, path: &str) -> bool {
+    let is_unwritten_setting = path
+        .strip_prefix("config.")
+        .is_some_and(|name| !drill.scenario.config_text.contains_key(name));
+    drill.unknowns.iter().any(|unknown| {
+        unknown.has_key(path) || is_unwritten_setting && unknown.key().starts_with("config.")
+    })
 }
 
 /// A drill that runs on another cluster does not know that one's node-timeout, with which the advice compares.

@@ -243,7 +243,7 @@ impl Sweep {
             base.config_text.clone_from(&planned.scenario.config_text);
             planned.scenario == base
         });
-        found.filter(|_| !self.varies_unknown)
+        found.filter(|_| self.unknown_paths.is_empty())
     }
 
     fn invocation(&self, planned: &PlannedConfiguration) -> Invocation {
@@ -294,7 +294,13 @@ impl Sweep {
         };
         let own = |path: &str| {
             let name = path.strip_prefix("config.")?;
-            let written = self.base.config_text.get(name).map(value);
+            let is_known = !self.unknown_paths.iter().any(|unknown| unknown == path);
+            let written = self
+                .base
+                .config_text
+                .get(name)
+                .filter(|_| is_known)
+                .map(value);
             let node_timeout = || value(&self.base.config.cluster_node_timeout_ms.to_string());
             written.or_else(|| (path == NODE_TIMEOUT).then(node_timeout))
         };

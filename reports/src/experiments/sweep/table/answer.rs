@@ -288,7 +288,7 @@ impl Page<'_> {
             .map(|value| vec![value])
             .collect();
         for (index, axis) in data.axes.iter().enumerate() {
-            if data.current.is_some() || axis.own.is_some() {
+            if data.has_todays_value(chosen, index).is_some() {
                 continue;
             }
             let first = all[index][0];
