@@ -387,7 +387,8 @@ impl Page<'_> {
             ));
         }
         let (commands, others) = (commands.join(", "), others.join(", "));
-        let set = format!("On every node: {commands}, then CONFIG REWRITE");
+        // CONFIG REWRITE would break nodes that share a file, and a sweep does not know whether they do.
+        let set = format!("On every node: {commands}, and the same in its redis.conf.");
         match (commands.is_empty(), others.is_empty()) {
             (true, true) => {}
             (true, false) => sentences.push(format!("Change to {others}.")),

@@ -287,7 +287,7 @@ fn the_advice_names_every_varied_value_and_sets_only_what_a_server_lets_it() {
         data.axes.push(axis(path, &["7".into()]));
         (data.configurations.iter_mut()).for_each(|it| it.value_indexes.push(0));
         let said = format!(
-            "choice includes {path} 7. On every node: CONFIG SET cluster-node-timeout 1000, then"
+            "choice includes {path} 7. On every node: CONFIG SET cluster-node-timeout 1000, and"
         );
         assert_says(data, &[&said], &[]);
     }
