@@ -84,10 +84,18 @@ fn stall_us(fault: &RepeatedFault) -> Option<u64> {
 }
 
 fn can_be_master(target: &Selector) -> bool {
-    if let Selector::One(among) = target {
-        can_be_master(among)
-    } else {
-        *target != Selector::Replicas
+    match target {
+        Selector::Replicas | Selector::ReplicaOf(_) | Selector::Clients => false,
+        Selector::One(among) => can_be_master(among),
+        Selector::Union(parts) => parts.iter().any(can_be_master),
+        // These keep their nodes after a failover, so also a replica among them can be a master one day.
+        Selector::Name(_) | Selector::Zones(_) | Selector::Host(_) => true,
+        Selector::MasterOfSlot(_)
+        | Selector::MasterOf(_)
+        | Selector::Masters
+        | Selector::All
+        | Selector::Minority
+        | Selector::Rest => true,
     }
 }
 
@@ -144,6 +152,7 @@ mod tests {
         };
         assert_eq!(stalls("one:master"), known(&pauses("swap", "4s")));
         assert_eq!(stalls("one:replica"), (None, 1));
+        assert_eq!(stalls("replica-of:m1"), (None, 1));
     }
 
     #[test]
