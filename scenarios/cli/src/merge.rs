@@ -131,7 +131,8 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exi
     let _lock = files::lock_folder(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
-    let exit = super::sweep::print(arguments.format, arguments.details, &sweep, Some(folder));
+    let saved_in = written.is_ok().then_some(folder.as_path());
+    let exit = super::sweep::print(arguments.format, arguments.details, &sweep, saved_in);
     Ok(exit.max(end(written, sweep.data.missing_parts())))
 }
 

@@ -366,12 +366,19 @@ fn a_saved_summary_does_not_make_a_report_or_a_script_beside_it_ours() {
 fn a_sweep_names_no_report_that_it_could_not_write() {
     let folder = Folder::new();
     folder.write("report.html", "mine");
-    let done = folder.run(&format!("{} --out .", use_of("sweep").unwrap()));
-    assert!(
-        done.code == 2 && !done.out.contains("report.html"),
-        "{}",
-        done.out
-    );
+    folder.write("second/report.html", "mine");
+    for command in [
+        format!("{} --out .", use_of("sweep").unwrap()),
+        "merge sweep.json --out second".to_owned(),
+    ] {
+        let done = folder.run(&command);
+        assert!(
+            done.code == 2 && done.err.contains("report.html") && !done.out.contains("report.html"),
+            "redrill {command}\n{}{}",
+            done.out,
+            done.err
+        );
+    }
 }
 
 #[test]
