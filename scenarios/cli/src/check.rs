@@ -28,12 +28,12 @@ pub(crate) struct CheckArguments {
     /// The drills: files, or names from `redrill drills`. HOST:PORT, or a list such as the output of CLUSTER NODES, is
     /// imported first; - reads one from standard input.
     #[arg(id = "source", required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drills: Vec<PathBuf>,
+    pub(crate) drills: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
-    engine: Option<ServerVersion>,
+    pub(crate) engine: Option<ServerVersion>,
     #[command(flatten)]
     servers: ServerArguments,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
@@ -124,7 +124,6 @@ fn imported(
     index: usize,
 ) -> Result<Option<Imported>, Exit> {
     if !crate::cluster::is_real(path) {
-        arguments.cluster.refuse_unused_config()?;
         return Ok(None);
     }
     let source = SourceArguments::of(path, &arguments.cluster.access)

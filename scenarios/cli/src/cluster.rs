@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use redrill::import::{ImportError, RealCluster};
+use redrill_node::ServerVersion;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::exit::OrExit;
@@ -25,23 +26,12 @@ pub(crate) struct ClusterArguments {
     pub(crate) config: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) access: AccessArguments,
-    #[arg(skip)]
-    is_imported: bool,
 }
 
 impl ClusterArguments {
-    /// Replaces `--cluster` and the command's `own` cluster by drills. `out` is its folder.
-    pub(crate) fn import(
-        &mut self,
-        own: Option<&mut PathBuf>,
-        out: Option<&Path>,
-    ) -> Result<(), Exit> {
-        self.import_beside_inputs(own, out)?;
-        self.refuse_unused_config()
-    }
-
-    pub(crate) fn refuse_unused_config(&self) -> Result<(), Exit> {
-        if self.is_imported || self.config.is_empty() {
+    /// `own` is the command's argument that can be a cluster too.
+    pub(crate) fn refuse_unused_config(&self, own: Option<&PathBuf>) -> Result<(), Exit> {
+        if self.config.is_empty() || self.file.iter().chain(own).any(|given| is_real(given)) {
             return Ok(());
         }
         Err(Exit::Usage.because(
@@ -49,11 +39,13 @@ impl ClusterArguments {
         ))
     }
 
-    /// For a command whose other inputs can use `--config` too.
-    pub(crate) fn import_beside_inputs(
+    /// Replaces `--cluster` and the command's `own` cluster by drills. `out` is its folder. Its `engine` decides which
+    /// directives of `--config` exist.
+    pub(crate) fn import(
         &mut self,
         own: Option<&mut PathBuf>,
         out: Option<&Path>,
+        engine: Option<ServerVersion>,
     ) -> Result<(), Exit> {
         for given in self
             .file
@@ -61,9 +53,9 @@ impl ClusterArguments {
             .chain(own)
             .filter(|given| is_real(given))
         {
-            let source = SourceArguments::of(given, &self.access).with_settings(&self.config, None);
+            let source =
+                SourceArguments::of(given, &self.access).with_settings(&self.config, engine);
             *given = save(&source, out)?;
-            self.is_imported = true;
         }
         Ok(())
     }
@@ -117,14 +109,17 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     }
     import.check_start()?;
     let text = &import.examined.drill.text;
-    // Comments have figures of the moment, such as the lag.
-    let keys = text
-        .parse::<toml::Table>()
-        .or_exit(Exit::InvalidDrill)?
-        .to_string();
-    let name = format!("cluster-{:08x}.toml", xxh3_64(keys.as_bytes()) as u32);
+    let keys: toml::Table = text.parse().or_exit(Exit::InvalidDrill)?;
+    let name = format!(
+        "cluster-{:08x}.toml",
+        xxh3_64(keys.to_string().as_bytes()) as u32
+    );
     let file = out.unwrap_or(Path::new("redrill-out")).join(name);
-    files::write_text(&file, text).or_exit(Exit::Usage)?;
+    // Comments have figures of the moment, such as the lag. With new ones, an interrupted sweep would start again.
+    let is_saved = redrill::read_text(&file).is_ok_and(|old| old.parse() == Ok(keys));
+    if !is_saved {
+        files::write_text(&file, text).or_exit(Exit::Usage)?;
+    }
     output::message(&format!("imported the cluster as {}", file.display()));
     Ok(file)
 }

@@ -174,25 +174,36 @@ fn format_of(matches: &ArgMatches) -> Option<Format> {
     reason = "the others take no cluster, or import it themselves"
 )]
 fn import_clusters(command: &mut Command) -> Result<(), Exit> {
-    match command {
-        Command::Run(run) => run.cluster.import(None, run.out.as_deref()),
-        Command::Serve(serve) => serve.cluster.import(None, serve.out.as_deref()),
-        Command::Sweep(sweep) => sweep.cluster.import(None, sweep.out.as_deref()),
-        Command::Check(check) => check.cluster.import_beside_inputs(None, Some(&check.out)),
-        Command::Runbook(runbook) => runbook.prediction.cluster.import(None, None),
-        Command::Incident(incident) => incident
-            .prediction
-            .cluster
-            .import_beside_inputs(None, incident.out.as_deref()),
-        Command::Tune(tune) => tune
-            .cluster
-            .import(tune.drill.as_mut(), tune.out.as_deref()),
-        Command::Upgrade(upgrade) => upgrade
-            .cluster
-            .import(Some(&mut upgrade.drill), upgrade.out.as_deref()),
+    let reads_config_itself = match command {
+        Command::Incident(_) => true,
+        Command::Check(check) => check.drills.iter().any(|given| cluster::is_real(given)),
+        _ => false,
+    };
+    let engine = engine_of(command);
+    let (cluster, own, out) = match command {
+        Command::Run(run) => (&mut run.cluster, None, run.out.as_deref()),
+        Command::Serve(serve) => (&mut serve.cluster, None, serve.out.as_deref()),
+        Command::Sweep(sweep) => (&mut sweep.cluster, None, sweep.out.as_deref()),
+        Command::Check(check) => (&mut check.cluster, None, Some(check.out.as_path())),
+        Command::Runbook(runbook) => (&mut runbook.prediction.cluster, None, None),
+        Command::Incident(incident) => (
+            &mut incident.prediction.cluster,
+            None,
+            incident.out.as_deref(),
+        ),
+        Command::Tune(tune) => (&mut tune.cluster, tune.drill.as_mut(), tune.out.as_deref()),
+        Command::Upgrade(upgrade) => (
+            &mut upgrade.cluster,
+            Some(&mut upgrade.drill),
+            upgrade.out.as_deref(),
+        ),
         Command::Hunt(hunt) => {
             hunt.drill = hunt.drill.take().or(hunt.cluster.file.take());
-            hunt.cluster.import(hunt.drill.as_mut(), Some(&hunt.out))
+            (
+                &mut hunt.cluster,
+                hunt.drill.as_mut(),
+                Some(hunt.out.as_path()),
+            )
         }
         Command::Lab(lab) => {
             // The library then runs on that cluster too.
@@ -201,10 +212,31 @@ fn import_clusters(command: &mut Command) -> Result<(), Exit> {
                     .drill
                     .take_if(|given| !lab::is_log(given) && cluster::is_real(given));
             }
-            lab.cluster
-                .import(lab.drill.as_mut().filter(|given| !lab::is_log(given)), None)
+            let own = lab.drill.as_mut().filter(|given| !lab::is_log(given));
+            (&mut lab.cluster, own, None)
         }
-        _ => Ok(()),
+        _ => return Ok(()),
+    };
+    if !reads_config_itself {
+        cluster.refuse_unused_config(own.as_deref())?;
+    }
+    cluster.import(own, out, engine)
+}
+
+/// The server version that the command line gives to the cluster, if it is a single one.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others have no such option"
+)]
+fn engine_of(command: &Command) -> Option<ServerVersion> {
+    match command {
+        Command::Run(run) => run.engine,
+        Command::Serve(serve) => serve.engine,
+        Command::Sweep(sweep) => ServerVersion::from_name(sweep.engine.as_deref()?),
+        Command::Check(check) => check.engine,
+        Command::Tune(tune) => tune.engine,
+        Command::Upgrade(upgrade) => upgrade.from,
+        _ => None,
     }
 }
 

@@ -47,7 +47,7 @@ pub(crate) struct RunArguments {
     world: Option<WorldKind>,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
-    engine: Option<ServerVersion>,
+    pub(crate) engine: Option<ServerVersion>,
     #[command(flatten)]
     servers: ServerArguments,
     /// Run this program as a client, in simulated time, for example 'python service.py'. It finds the cluster in

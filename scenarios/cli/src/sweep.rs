@@ -54,7 +54,7 @@ pub(crate) struct SweepArguments {
     records: Option<PathBuf>,
     /// Server versions to compare, separated by commas.
     #[arg(long, value_name = "ENGINE,...")]
-    engine: Option<String>,
+    pub(crate) engine: Option<String>,
     /// The number of seeds per configuration, or a range of seeds: 500, 100..600. Without it, each configuration runs as
     /// many as the objectives need; with --find 60, or 20 with --server or --client.
     #[arg(long, value_name = "N|A..B")]

@@ -42,7 +42,7 @@ pub(crate) struct TuneArguments {
     resume_within: Option<Time>,
     /// The server version; that of the cluster by default.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
-    engine: Option<ServerVersion>,
+    pub(crate) engine: Option<ServerVersion>,
     /// Override a value of the cluster, for example cluster.masters=12.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,

@@ -232,6 +232,33 @@ fn settings_without_a_real_cluster_are_refused() {
 }
 
 #[test]
+fn an_import_keeps_the_settings_that_only_the_given_engine_has() {
+    for command in ["run", "sweep", "check"] {
+        let folder = Folder::new();
+        folder.write("redis.conf", "shutdown-on-sigterm failover");
+        folder.run(&format!("{command} missing.toml --cluster nodes.txt --config redis.conf --engine valkey-9.0 --out out"));
+        let drill = folder.read(&folder.files(Path::new("out"))[0]);
+        assert!(
+            drill.contains("shutdown-on-sigterm = \"failover\""),
+            "{command}\n{drill}"
+        );
+    }
+}
+
+#[test]
+fn a_second_import_leaves_a_drill_with_the_same_keys_as_it_is() {
+    let folder = Folder::new();
+    let command = "run missing.toml --cluster nodes.txt --out out";
+    folder.run(command);
+    let file = folder.files(Path::new("out")).remove(0);
+    let commented = folder.read(&file) + "# r1 lagged by 2 s\n";
+    folder.write(&file, &commented);
+    let said = folder.run(command).err;
+    assert!(said.contains("imported the cluster as"), "{said}");
+    assert_eq!(folder.read(&file), commented);
+}
+
+#[test]
 fn a_run_on_a_list_is_repeated_from_its_imported_drill() {
     let said = Folder::new()
         .run("run mine.toml --cluster nodes.txt --out out")

@@ -51,7 +51,7 @@ pub(crate) struct ServeArguments {
     pub(super) seed: u64,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
     #[arg(long, value_name = "ENGINE", value_parser = engines::AnyVersion)]
-    pub(super) engine: Option<ServerVersion>,
+    pub(crate) engine: Option<ServerVersion>,
     #[command(flatten)]
     pub(super) servers: ServerArguments,
     /// Run this program in simulated time, and open no real port. It sends its control requests to $REDRILL_CONTROL, and

@@ -44,7 +44,7 @@ pub(crate) struct UpgradeArguments {
     to: Engine,
     /// The current server version; that of the drill by default.
     #[arg(long, value_name = "ENGINE", value_parser = crate::engines::AnyVersion)]
-    from: Option<ServerVersion>,
+    pub(crate) from: Option<ServerVersion>,
     /// Override a value of the drill, for example config.cluster-node-timeout=2000.
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
