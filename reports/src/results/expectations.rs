@@ -190,7 +190,7 @@ pub(crate) fn evaluate_samples(
 /// An upper limit is met if nothing went wrong in any run.
 fn without_values(limit: &Expectation<AnyMeasure>, runs: &[Sample]) -> ExpectationOutcome {
     let allows = |value| holds(value, limit.comparison, limit.bound);
-    if !runs.is_empty() && allows(0.0) && runs.iter().all(|run| run.ceiling.is_some_and(allows)) {
+    if allows(0.0) && Sample::ceiling_of(runs).is_some_and(allows) {
         ExpectationOutcome::Met
     } else {
         ExpectationOutcome::NotEnoughData

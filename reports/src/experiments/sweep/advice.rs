@@ -151,8 +151,12 @@ fn judge(
             .map(|rate| judge(Some(rate)));
         each.find(|one| one.judgement == Judgement::Missed)
             .unwrap_or(whole)
-    } else {
+    } else if data.has_weather {
+        // Runs hardly ever meet a failure of the weather by chance, so calm ones prove nothing.
         goal.judge(&measures, independence)
+    } else {
+        goal.met_without_values(&measures)
+            .unwrap_or_else(|| goal.judge(&measures, independence))
     };
     if values.is_some_and(|values| values.lower_bounds > 0) {
         judged = judged.of_lower_bounds(goal);

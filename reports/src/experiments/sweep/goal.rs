@@ -7,7 +7,7 @@ use super::Independence;
 use super::statistics::{
     PerDay, QuantileEstimate, has_independent_events, independence_of, least_values_in, values_in,
 };
-use crate::results::measures::{Measures, Scope};
+use crate::results::measures::{Measures, Sample, Scope};
 use crate::statistics::{Bound, first_where, lower_bound, poisson_rate, upper_bound};
 
 /// The advice suggests at most this many additional seeds. Configurations that need more to be told
@@ -62,7 +62,7 @@ pub enum Judgement {
 pub struct Judged {
     /// Whether the objective is met.
     pub judgement: Judgement,
-    /// The measured value; `None` if it lies among events that had not happened when their run
+    /// The measured value; `None` without values, or if it lies among events that had not happened when their run
     /// ended.
     pub estimate: Option<f64>,
     /// Lower 95 % bound, if there is one.
@@ -169,9 +169,22 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
         }
     }
 
+    /// As in a single run, an objective without values is met if nothing went wrong.
+    pub(super) fn met_without_values(&self, runs: &[&Measures]) -> Option<Judged> {
+        let measure = self.measure.into();
+        let samples: Vec<Sample> = runs.iter().map(|run| run.sample(measure)).collect();
+        let ceiling = Sample::ceiling_of(&samples).filter(|ceiling| self.allows(*ceiling))?;
+        Some(Judged {
+            judgement: Judgement::Met,
+            high: Some(ceiling),
+            is_tested: true,
+            ..Judged::NOT_TESTED
+        })
+    }
+
     /// Whether the estimate is within the limit, whatever its interval is.
     pub(super) fn allows_estimate(&self, judged: &Judged) -> bool {
-        judged.estimate.is_some_and(|it| self.allows(it))
+        judged.judgement == Judgement::Met || judged.estimate.is_some_and(|it| self.allows(it))
     }
 
     fn allows(&self, value: f64) -> bool {

@@ -23,7 +23,7 @@ pub(crate) struct LaterValues {
     /// The values of the limits that name a client or a shard, by their text.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) limited: BTreeMap<String, Sample>,
-    /// For the measures that have a limit but no value: see [`Sample::ceiling`].
+    /// For the measures without a value in a calm run: see [`Sample::ceiling`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) ceilings: BTreeMap<AnyMeasure, f64>,
     /// A warning, if a limit is met only because it is about all clients together.

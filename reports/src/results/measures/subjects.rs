@@ -43,6 +43,13 @@ impl Sample {
         }
     }
 
+    /// The highest [ceiling](Self::ceiling), if there are runs and each has one.
+    pub(crate) fn ceiling_of(runs: &[Self]) -> Option<f64> {
+        let first = runs.first()?.ceiling?;
+        runs.iter()
+            .try_fold(first, |highest, run| Some(highest.max(run.ceiling?)))
+    }
+
     pub(crate) fn highest(&self) -> f64 {
         self.values
             .iter()
@@ -84,15 +91,19 @@ impl Measures {
         }
     }
 
+    /// Whether the run had neither an outage nor a failover.
+    pub(crate) const fn is_calm(&self) -> bool {
+        self.outages.is_empty() && self.failovers.is_empty()
+    }
+
     /// See [`Sample::ceiling`]. A client can wait without an outage, so that of a gap is the longest wait.
     fn ceiling(
         &self,
         measure: AnyMeasure,
         longest_wait: impl Fn(bool) -> Option<Length>,
     ) -> Option<f64> {
-        let is_calm =
-            self.outages.is_empty() && self.failovers.is_empty() && self.values(measure).is_empty();
-        if !is_calm || measure.per() == Per::Run || self.why_incomplete(measure).is_some() {
+        let had_no_occasion = self.is_calm() && self.values(measure).is_empty();
+        if !had_no_occasion || measure.per() == Per::Run || self.why_incomplete(measure).is_some() {
             return None;
         }
         match GAPS.into_iter().find(|(gap, _)| *gap == measure) {
@@ -118,17 +129,19 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
         findings,
         measured: LiteMap::new(),
     };
+    // Also for those without a limit, because the objectives of a sweep are not in the log.
+    for &measure in AnyMeasure::ALL {
+        if let Some(ceiling) = measures.ceiling(measure, |is_write| history.longest_wait(is_write))
+        {
+            measures.later_mut().ceilings.insert(measure, ceiling);
+        }
+    }
     for limit in trace.all_expectations() {
-        let subject = trace.subject_of(&limit.text);
-        if let Some(subject) = subject {
+        if let Some(subject) = trace.subject_of(&limit.text) {
             measures
                 .later_mut()
                 .limited
                 .insert(limit.text.clone(), parts.sample(&limit, subject));
-        } else if let Some(ceiling) =
-            measures.ceiling(limit.measure, |is_write| history.longest_wait(is_write))
-        {
-            measures.later_mut().ceilings.insert(limit.measure, ceiling);
         }
         if measures.later().hidden_miss.is_none() {
             let together = measures.sample_for(limit.measure, &limit.text);

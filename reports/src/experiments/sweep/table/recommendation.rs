@@ -242,7 +242,13 @@ impl Page<'_> {
                 && configurations.all(|index| sweep.statistics_of(index, measure).is_none())
         };
         let goals = sweep.data.all_goals();
-        if let Some(goal) = goals.clone().find(|goal| has_no_values(goal.measure)) {
+        let is_open = |index: usize| {
+            let mut results = sweep.advice.judged.iter();
+            results.any(|judged| judged[index].judgement != Judgement::Met)
+        };
+        let mut numbered = goals.clone().enumerate();
+        let empty = numbered.find(|(index, goal)| has_no_values(goal.measure) && is_open(*index));
+        if let Some((_, goal)) = empty {
             let name = goal.measure.name();
             self.line(&match sweep.has_failures() {
                 true => format!(
