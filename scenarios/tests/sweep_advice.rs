@@ -141,6 +141,38 @@ fn a_sweep_says_so_if_no_master_has_failed() {
 }
 
 #[test]
+fn an_objective_without_values_is_met_if_the_steps_did_no_harm() {
+    let harmless = FAILURE.replace("m1", "r1");
+    let judged = |drill: &str, objective| swept_drill(drill, "config.hz=10,20", &[objective]);
+    for objective in [GAP, "write-gap p95 < 1s", "failover-time max < 1s"] {
+        let swept = judged(&harmless, objective);
+        assert_eq!(swept.outcome(), DrillOutcome::Pass, "{objective}");
+        assert_says(&swept, &[], &["cannot be judged"]);
+    }
+    // No reply is so fast. Calm runs say nothing about a failure of the weather.
+    for swept in [
+        judged(&harmless, "write-gap max < 1us"),
+        judged(&(harmless.clone() + PAUSES), GAP),
+    ] {
+        assert_eq!(swept.outcome(), DrillOutcome::Inconclusive);
+        assert_says(&swept, &["cannot be judged"], &["Take "]);
+    }
+}
+
+#[test]
+fn an_outage_that_no_replica_ended_is_not_counted_as_a_failover() {
+    let set = "config.hz=10,20";
+    let (failovers, failures) = (["minutes in failovers"], ["minutes in failures"]);
+    assert_says(&swept("", set, &[GAP]), &failovers, &failures);
+    let patient = FAILURE.replace("timeout = 1000", "timeout = 9000");
+    assert_says(
+        &swept_drill(&patient, set, &[GAP]),
+        &failures,
+        &["in failovers"],
+    );
+}
+
+#[test]
 fn a_value_with_which_the_cluster_stays_down_is_never_advised() {
     // Without a failover, nobody has the slots of a master that returns empty.
     let set = "config.cluster-replica-no-failover=yes,no";

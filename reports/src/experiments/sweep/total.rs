@@ -6,7 +6,7 @@
 use redrill_sim::scenario::Measure;
 use statrs::distribution::{ContinuousCDF, StudentsT};
 
-use super::failures::failures;
+use super::failures::{failures, has_outage_without_failover};
 use super::statistics::Statistics;
 use super::weather_runs::{DAYS_PER_YEAR, by_seed, loss_rate, pause_rate};
 use super::{Faults, PerDay, Sweep, SweepData, YearlyCosts};
@@ -75,6 +75,18 @@ impl Sweep {
         let is_at_least = statistics.is_incomplete(Measure::WriteUnavailability);
         let pauses = Total::of_rate(pause_rate(data, runs), MINUTE_MS, is_at_least);
         (pauses.estimate > 0.0 || data.faults != Some(Faults::Failures)).then_some(pauses)
+    }
+
+    /// The word for what [`Self::total`] counts. Its real failures also cost time if no replica takes over.
+    pub(crate) fn counted_outages(&self) -> &'static str {
+        let configurations = self.data.configurations.iter();
+        let runs = configurations.flat_map(|configuration| &configuration.runs);
+        let mut measured = runs.filter_map(|run| run.measures.as_ref());
+        if measured.any(has_outage_without_failover) {
+            "failures"
+        } else {
+            "failovers"
+        }
     }
 
     fn results_of(

@@ -74,7 +74,10 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
         _ => totals,
     };
     Panel {
-        title: "minutes down per year in failovers".to_owned(),
+        title: format!(
+            "minutes down per year in {}",
+            layout.sweep.counted_outages()
+        ),
         lines,
         goals: Vec::new(),
         references: Vec::new(),
@@ -85,7 +88,7 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
 
 fn pauses<'a>(layout: &Layout<'a>) -> Panel<'a> {
     Panel {
-        title: "minutes down per year in pauses without one".to_owned(),
+        title: "minutes down per year in pauses without a failover".to_owned(),
         lines: layout.lines_of(false, |index| point(layout.sweep.pauses(index)?)),
         goals: Vec::new(),
         references: Vec::new(),

@@ -94,7 +94,7 @@ fn assert_says(data: SweepData, said: &[&str], not_said: &[&str]) {
 #[test]
 fn the_first_lines_count_pauses_too() {
     let said = [
-        "Writes stop for 150 (147 to 153) minutes per year: 0.41 in failovers, and 150 in pauses without one.",
+        "Writes stop for 150 (147 to 153) minutes per year: 0.41 in failovers, and 150 in pauses without a failover.",
         "failovers take 4.0 (4.0 to 5.2) minutes, and the total with pauses is not clearly different",
         "Take cluster-node-timeout 1000: its failovers cost least",
         "Minutes down per year in pauses",

@@ -26,23 +26,20 @@ impl Page<'_> {
         let pauses = sweep.pauses(advised).filter(|it| it.high != Some(0.0));
         let minutes = |it: Total| format!("{with}for {} minutes per year", words(it));
         let mut runs = sweep.data.configurations[advised].runs.iter();
-        let is_calm = runs.all(|run| {
-            run.measures
-                .as_ref()
-                .is_some_and(|run| run.outages.is_empty() && run.failovers.is_empty())
-        });
+        let is_calm = runs.all(|run| run.measures.as_ref().is_some_and(Measures::is_calm));
+        let outages = sweep.counted_outages();
         let own = match (sweep.total(advised), pauses) {
             (Some(failovers), Some(pauses)) if pauses.estimate > 0.0 => format!(
-                "{}: {} in failovers, and {} in pauses without one",
+                "{}: {} in {outages}, and {} in pauses without a failover",
                 minutes(failovers.plus(pauses)),
                 rough(failovers),
                 rough(pauses)
             ),
             (Some(failovers), Some(_)) => format!(
-                "{} in failovers. The runs saw no pause without one, so that time is unknown",
+                "{} in {outages}. The runs saw no pause without a failover, so that time is unknown",
                 minutes(failovers)
             ),
-            (Some(failovers), None) => format!("{} in failovers", minutes(failovers)),
+            (Some(failovers), None) => format!("{} in {outages}", minutes(failovers)),
             (None, Some(pauses)) if pauses.estimate > 0.0 => {
                 format!("{} in pauses without a failover", minutes(pauses))
             }
@@ -64,7 +61,8 @@ impl Page<'_> {
             match (differing(Sweep::downtime), differing(Sweep::total)) {
                 (Some(all), _) => format!(". With {name}, it is {} minutes", words(all)),
                 (None, Some(failovers)) => format!(
-                    ". With {name}, failovers take {} minutes, and the total with pauses is not clearly different",
+                    ". With {name}, {} take {} minutes, and the total with pauses is not clearly different",
+                    sweep.counted_outages(),
                     words(failovers)
                 ),
                 (None, None) => {
@@ -119,12 +117,13 @@ impl Page<'_> {
                  drill's placement. The intervals also cover a year in which nobody moves them back.");
         }
         self.line(&format!(
-            "  One year{failures}, with 95 % intervals. A shard takes no writes in real and false failovers, \
-             and in pauses of 1 s or more that end without one:"
+            "  One year{failures}, with 95 % intervals. A shard takes no writes in real failures and false failovers, \
+             and in pauses of 1 s or more without a failover:"
         ));
+        let minutes_in_outages = format!("minutes in {}", sweep.counted_outages());
         let mut titles = Vec::from_iter((data.has_goals()).then_some("SLO"));
         titles.extend([
-            "minutes in failovers",
+            &minutes_in_outages,
             "minutes in pauses",
             "false failovers",
             "lost writes",
