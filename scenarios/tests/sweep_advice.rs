@@ -129,7 +129,7 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
 fn a_sweep_says_so_if_no_master_has_failed() {
     let (set, said) = ("config.hz=10,20", ["which none did here"]);
     assert_says(
-        &swept_drill(&FAILURE.replace("m1", "r1"), set, &[GAP]),
+        &swept_drill(&FAILURE.replace("m1", "r1"), set, &["failovers max < 1"]),
         &said,
         &["unknown time"],
     );
@@ -141,22 +141,37 @@ fn a_sweep_says_so_if_no_master_has_failed() {
 }
 
 #[test]
-fn an_objective_without_values_is_met_if_the_steps_did_no_harm() {
+fn an_objective_without_values_is_met_if_the_steps_did_no_harm_but_gives_no_advice() {
     let harmless = FAILURE.replace("m1", "r1");
-    let judged = |drill: &str, objective| swept_drill(drill, "config.hz=10,20", &[objective]);
+    let (set, said) = (
+        "config.appendfsync=always,no",
+        "only because nothing went wrong",
+    );
     for objective in [GAP, "write-gap p95 < 1s", "failover-time max < 1s"] {
-        let swept = judged(&harmless, objective);
+        let swept = swept_drill(&harmless, set, &[objective]);
         assert_eq!(swept.outcome(), DrillOutcome::Pass, "{objective}");
-        assert_says(&swept, &[], &["cannot be judged"]);
+        assert_says(
+            &swept,
+            &[said],
+            &["cannot be judged", "Take ", "CONFIG SET"],
+        );
     }
-    // No reply is so fast. Calm runs say nothing about a failure of the weather.
-    for swept in [
-        judged(&harmless, "write-gap max < 1us"),
-        judged(&(harmless.clone() + PAUSES), GAP),
-    ] {
-        assert_eq!(swept.outcome(), DrillOutcome::Inconclusive);
-        assert_says(&swept, &["cannot be judged"], &["Take "]);
-    }
+    assert_says(&swept("", set, &[GAP]), &["Take "], &[said]);
+    // Calm runs say nothing about a failure of the weather.
+    let swept = swept_drill(&(harmless + PAUSES), set, &[GAP]);
+    assert_eq!(swept.outcome(), DrillOutcome::Inconclusive);
+    assert_says(&swept, &["cannot be judged"], &[said, "Take "]);
+}
+
+#[test]
+fn a_stall_that_is_too_short_for_an_outage_can_miss_a_limit_for_the_longest_gap() {
+    let stall = FAILURE
+        .replace("crash", "stall")
+        .replace("restart-after", "for");
+    let swept = swept_drill(&stall, "step.1.for=100ms,600ms", &["write-gap max < 300ms"]);
+    let judgements = [0, 1].map(|index| swept.advice.judgement(index));
+    assert_eq!(judgements, [Judgement::Met, Judgement::Missed].map(Some));
+    assert_says(&swept, &[], &["cannot be judged"]);
 }
 
 #[test]

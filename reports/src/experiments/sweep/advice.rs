@@ -1,6 +1,6 @@
 //! Recommends a configuration.
 
-use redrill_sim::scenario::{AnyMeasure, Measure};
+use redrill_sim::scenario::{AnyMeasure, Measure, Per};
 use serde::Serialize;
 use tiny_sort::stable::sort_by;
 
@@ -155,7 +155,7 @@ fn judge(
         // Runs hardly ever meet a failure of the weather by chance, so calm ones prove nothing.
         goal.judge(&measures, independence)
     } else {
-        goal.met_without_values(&measures)
+        goal.judge_calm(&measures)
             .unwrap_or_else(|| goal.judge(&measures, independence))
     };
     if values.is_some_and(|values| values.lower_bounds > 0) {
@@ -182,9 +182,22 @@ impl Sweep {
             .collect()
     }
 
+    /// Whether the sweep says which values meet the objectives, but recommends none. A fault is no setting. And if an
+    /// objective is met only because nothing went wrong, a harmful setting does as well as any other.
+    pub(super) fn only_measures(&self) -> bool {
+        let mut goals = self.data.all_goals().enumerate();
+        let had_no_occasion = goals.any(|(index, goal)| {
+            let mut results = self.advice.judged.iter().map(|judged| &judged[index]);
+            goal.measure.per() != Per::Run
+                && results.clone().all(|judged| judged.values == 0)
+                && results.any(|judged| judged.judgement == Judgement::Met)
+        });
+        had_no_occasion || self.data.varied_fault().is_some()
+    }
+
     /// Completes the advice.
     pub(super) fn choose(&mut self) {
-        if !self.advice.not_tested.is_empty() || self.data.varied_fault().is_some() {
+        if !self.advice.not_tested.is_empty() || self.only_measures() {
             return;
         }
         let mut met = self.candidates(Judgement::Met);

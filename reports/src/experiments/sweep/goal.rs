@@ -169,16 +169,23 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
         }
     }
 
-    /// As in a single run, an objective without values is met if nothing went wrong.
-    pub(super) fn met_without_values(&self, runs: &[&Measures]) -> Option<Judged> {
+    /// Runs in which nothing went wrong have no values, so their [ceiling](Sample::ceiling) decides, if it can.
+    pub(super) fn judge_calm(&self, runs: &[&Measures]) -> Option<Judged> {
         let measure = self.measure.into();
         let samples: Vec<Sample> = runs.iter().map(|run| run.sample(measure)).collect();
-        let ceiling = Sample::ceiling_of(&samples).filter(|ceiling| self.allows(*ceiling))?;
-        Some(Judged {
-            judgement: Judgement::Met,
-            high: Some(ceiling),
-            is_tested: true,
-            ..Judged::NOT_TESTED
+        let ceiling = Sample::ceiling_of(&samples)?;
+        let judged = Judged {
+            values: 0,
+            ..self.judge_max(&[ceiling])
+        };
+        if self.statistic == GoalStatistic::Max {
+            return Some(judged);
+        }
+        // A quantile can lie anywhere below it.
+        self.allows(ceiling).then_some(Judged {
+            estimate: None,
+            low: None,
+            ..judged
         })
     }
 

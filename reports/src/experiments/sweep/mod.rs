@@ -250,7 +250,8 @@ impl SweepData {
         self.axes.iter().find(|axis| axis.is_fault())
     }
 
-    /// Whether a configuration keeps the drill's own value on this axis. `None` if that value is unknown.
+    /// Whether a configuration keeps the drill's own value on this axis. `None` if that value is unknown, except for the
+    /// node-timeout, which then counts as its default.
     fn has_todays_value(&self, configuration: usize, axis: usize) -> Option<bool> {
         let asked = &self.configurations[configuration];
         if let Some(today) = self.current {
@@ -369,7 +370,7 @@ impl Sweep {
             }
         });
         let advice = &self.advice;
-        let lacks_choice = advice.chosen.is_none() && self.data.varied_fault().is_none();
+        let lacks_choice = advice.chosen.is_none() && !self.only_measures();
         let is_untested = !advice.not_tested.is_empty() || lacks_choice && advice.record.is_none();
         let best = advice.best().map_or(DrillOutcome::Pass, |best| match best {
             Judgement::Met if is_untested => DrillOutcome::Inconclusive,

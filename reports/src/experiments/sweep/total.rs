@@ -1,6 +1,6 @@
 //! What a configuration costs per year, with intervals: the numbers that the advice compares.
 //!
-//! A shard is down in failovers, and in pauses that end without one. We keep the two apart, because the estimate of pauses is
+//! A shard is down in real failures and false failovers, and in pauses without a failover. We keep the two apart, because the estimate of pauses is
 //! much less certain, and would hide the differences between failovers.
 
 use redrill_sim::scenario::Measure;

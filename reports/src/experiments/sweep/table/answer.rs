@@ -23,9 +23,10 @@ const AMONG_MET: &str = "of those that are shown to meet every objective";
 pub fn answer(sweep: &Sweep) -> Lead {
     let page = Page::new(sweep, false);
     let value = sweep.advice.recommended();
-    let is_met = match sweep.data.varied_fault() {
-        Some(_) => sweep.advice.best() == Some(Judgement::Met),
-        None => sweep.advice.chosen.is_some(),
+    let is_met = if sweep.only_measures() {
+        sweep.advice.best() == Some(Judgement::Met)
+    } else {
+        sweep.advice.chosen.is_some()
     };
     let mut lead = Lead {
         headline: page.choice(),
@@ -163,7 +164,7 @@ impl Page<'_> {
             };
             return format!("{missed}Not tested: {}.{nothing}{met}", names.join(", "));
         }
-        if data.varied_fault().is_some() && advice.best() != Some(Judgement::Missed) {
+        if self.sweep.only_measures() && advice.best() != Some(Judgement::Missed) {
             return self.met_with();
         }
         if let Some(chosen) = advice.chosen {
@@ -238,7 +239,9 @@ impl Page<'_> {
         match sweep.advice.uses_of_limit {
             _ if others.is_empty() => "it is shown to meet every objective".to_owned(),
             _ if is_least(Sweep::downtime) => format!("it is down least {AMONG_MET}"),
-            _ if is_least(Sweep::total) => format!("its failovers cost least {AMONG_MET}"),
+            _ if is_least(Sweep::total) => {
+                format!("its {} cost least {AMONG_MET}", sweep.counted_outages())
+            }
             Some(share) if sweep.total(chosen).is_none() => format!(
                 "it is shown to meet every objective, and uses at most {} of a limit",
                 percent_of(share)
@@ -320,6 +323,9 @@ impl Page<'_> {
         let Sweep { data, advice, .. } = self.sweep;
         if let Some(fault) = data.varied_fault().filter(|_| data.has_goals()) {
             return self.how_to_find(fault);
+        }
+        if self.sweep.only_measures() {
+            return "An objective is met only because nothing went wrong, so no value is recommended. Add a [[step]] that crashes a master.".to_owned();
         }
         let today = data.current.and_then(|index| {
             let name = self.values(index).join(", ");

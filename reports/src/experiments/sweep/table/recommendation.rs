@@ -244,7 +244,7 @@ impl Page<'_> {
         let goals = sweep.data.all_goals();
         let is_open = |index: usize| {
             let mut results = sweep.advice.judged.iter();
-            results.any(|judged| judged[index].judgement != Judgement::Met)
+            results.any(|judged| judged[index].judgement == Judgement::Inconclusive)
         };
         let mut numbered = goals.clone().enumerate();
         let empty = numbered.find(|(index, goal)| has_no_values(goal.measure) && is_open(*index));

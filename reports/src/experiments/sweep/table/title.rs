@@ -61,7 +61,7 @@ impl Title {
                 "UNDECIDED",
                 "This drill does not test all that the advice needs",
             )
-        } else if sweep.data.varied_fault().is_some() {
+        } else if sweep.only_measures() {
             let (met, all) = (sweep.judged(Judgement::Met).len(), sweep.statistics.len());
             Self::new(
                 "MEASURED",
