@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempPath};
 
 use super::{Exit, Format, changes, files, output};
-use crate::cluster::ClusterArguments;
+use crate::cluster::{ClusterArguments, is_real};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::import::{self, Import, SourceArguments};
@@ -28,7 +28,7 @@ pub(crate) struct CheckArguments {
     /// The drills: files, or names from `redrill drills`. HOST:PORT, or a list such as the output of CLUSTER NODES, is
     /// imported first; - reads one from standard input.
     #[arg(id = "source", required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    pub(crate) drills: Vec<PathBuf>,
+    drills: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The server version whose failover rules the nodes follow. Overrides the drill.
@@ -56,6 +56,13 @@ pub(crate) struct CheckArguments {
     quiet: bool,
     #[command(flatten)]
     view: ViewArguments,
+}
+
+impl CheckArguments {
+    /// Whether `--config` has the settings for a list or an address among the drills.
+    pub(crate) fn reads_config(&self) -> bool {
+        !self.cluster.config.is_empty() && self.drills.iter().any(|given| is_real(given))
+    }
 }
 
 pub(crate) fn check(arguments: &CheckArguments) -> Result<Exit, Exit> {
@@ -123,7 +130,7 @@ fn imported(
     path: &Path,
     index: usize,
 ) -> Result<Option<Imported>, Exit> {
-    if !crate::cluster::is_real(path) {
+    if !is_real(path) {
         return Ok(None);
     }
     let source = SourceArguments::of(path, &arguments.cluster.access)

@@ -28,34 +28,47 @@ pub(crate) struct ClusterArguments {
     pub(crate) access: AccessArguments,
 }
 
-impl ClusterArguments {
-    /// `own` is the command's argument that can be a cluster too.
-    pub(crate) fn refuse_unused_config(&self, own: Option<&PathBuf>) -> Result<(), Exit> {
-        if self.config.is_empty() || self.file.iter().chain(own).any(|given| is_real(given)) {
-            return Ok(());
+/// What a command line says about its cluster.
+pub(crate) struct Wanted<'c> {
+    pub(crate) arguments: &'c mut ClusterArguments,
+    /// The command's argument that can be a cluster too.
+    pub(crate) own: Option<&'c mut PathBuf>,
+    /// The command's folder.
+    pub(crate) out: Option<&'c Path>,
+    /// The server version, if it is a single one. It decides which directives of `--config` exist.
+    pub(crate) engine: Option<ServerVersion>,
+    /// Whether `--config` has a use without an import.
+    pub(crate) reads_config_itself: bool,
+}
+
+impl<'c> Wanted<'c> {
+    pub(crate) const fn of(arguments: &'c mut ClusterArguments) -> Self {
+        Self {
+            arguments,
+            own: None,
+            out: None,
+            engine: None,
+            reads_config_itself: false,
         }
-        Err(Exit::Usage.because(
-            "--config is for a list of nodes or an address. A drill has its settings in its file",
-        ))
     }
 
-    /// Replaces `--cluster` and the command's `own` cluster by drills. `out` is its folder. Its `engine` decides which
-    /// directives of `--config` exist.
-    pub(crate) fn import(
-        &mut self,
-        own: Option<&mut PathBuf>,
-        out: Option<&Path>,
-        engine: Option<ServerVersion>,
-    ) -> Result<(), Exit> {
-        for given in self
-            .file
-            .iter_mut()
-            .chain(own)
-            .filter(|given| is_real(given))
-        {
-            let source =
-                SourceArguments::of(given, &self.access).with_settings(&self.config, engine);
-            *given = save(&source, out)?;
+    /// Replaces addresses and lists of nodes by drills.
+    pub(crate) fn import(self) -> Result<(), Exit> {
+        let ClusterArguments {
+            file,
+            config,
+            access,
+        } = self.arguments;
+        let given = file.iter_mut().chain(self.own);
+        let real = Vec::from_iter(given.filter(|given| is_real(given)));
+        if real.is_empty() && !config.is_empty() && !self.reads_config_itself {
+            return Err(Exit::Usage.because(
+                "--config is for a list of nodes or an address. A drill has its settings in its file",
+            ));
+        }
+        for given in real {
+            let source = SourceArguments::of(given, access).with_settings(config, self.engine);
+            *given = save(&source, self.out)?;
         }
         Ok(())
     }

@@ -52,6 +52,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand, Value
 use redrill::sim::limits::THREADS;
 use redrill_node::ServerVersion;
 
+use cluster::Wanted;
 pub(crate) use exit::Exit;
 
 /// A run allocates and frees many small objects. With the system allocator this takes about a tenth
@@ -168,76 +169,55 @@ fn format_of(matches: &ArgMatches) -> Option<Format> {
     Format::from_str(name.to_str()?, false).ok()
 }
 
-/// Replaces addresses and lists of nodes by drills.
 #[expect(
     clippy::wildcard_enum_match_arm,
     reason = "the others take no cluster, or import it themselves"
 )]
-fn import_clusters(command: &mut Command) -> Result<(), Exit> {
-    let reads_config_itself = match command {
-        Command::Incident(_) => true,
-        Command::Check(check) => check.drills.iter().any(|given| cluster::is_real(given)),
-        _ => false,
-    };
-    let engine = engine_of(command);
-    let (cluster, own, out) = match command {
-        Command::Run(run) => (&mut run.cluster, None, run.out.as_deref()),
-        Command::Serve(serve) => (&mut serve.cluster, None, serve.out.as_deref()),
-        Command::Sweep(sweep) => (&mut sweep.cluster, None, sweep.out.as_deref()),
-        Command::Check(check) => (&mut check.cluster, None, Some(check.out.as_path())),
-        Command::Runbook(runbook) => (&mut runbook.prediction.cluster, None, None),
-        Command::Incident(incident) => (
-            &mut incident.prediction.cluster,
-            None,
-            incident.out.as_deref(),
-        ),
-        Command::Tune(tune) => (&mut tune.cluster, tune.drill.as_mut(), tune.out.as_deref()),
-        Command::Upgrade(upgrade) => (
-            &mut upgrade.cluster,
-            Some(&mut upgrade.drill),
-            upgrade.out.as_deref(),
-        ),
-        Command::Hunt(hunt) => {
-            hunt.drill = hunt.drill.take().or(hunt.cluster.file.take());
-            (
-                &mut hunt.cluster,
-                hunt.drill.as_mut(),
-                Some(hunt.out.as_path()),
-            )
-        }
-        Command::Lab(lab) => {
-            // The library then runs on that cluster too.
-            if lab.cluster.file.is_none() {
-                lab.cluster.file = lab
-                    .drill
-                    .take_if(|given| !lab::is_log(given) && cluster::is_real(given));
-            }
-            let own = lab.drill.as_mut().filter(|given| !lab::is_log(given));
-            (&mut lab.cluster, own, None)
-        }
-        _ => return Ok(()),
-    };
-    if !reads_config_itself {
-        cluster.refuse_unused_config(own.as_deref())?;
-    }
-    cluster.import(own, out, engine)
-}
-
-/// The server version that the command line gives to the cluster, if it is a single one.
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "the others have no such option"
-)]
-fn engine_of(command: &Command) -> Option<ServerVersion> {
-    match command {
-        Command::Run(run) => run.engine,
-        Command::Serve(serve) => serve.engine,
-        Command::Sweep(sweep) => ServerVersion::from_name(sweep.engine.as_deref()?),
-        Command::Check(check) => check.engine,
-        Command::Tune(tune) => tune.engine,
-        Command::Upgrade(upgrade) => upgrade.from,
-        _ => None,
-    }
+fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
+    Some(match command {
+        Command::Run(run) => Wanted {
+            out: run.out.as_deref(),
+            engine: run.engine,
+            ..Wanted::of(&mut run.cluster)
+        },
+        Command::Serve(serve) => Wanted {
+            out: serve.out.as_deref(),
+            engine: serve.engine,
+            ..Wanted::of(&mut serve.cluster)
+        },
+        Command::Sweep(sweep) => Wanted {
+            out: sweep.out.as_deref(),
+            engine: sweep.engine.as_deref().and_then(ServerVersion::from_name),
+            ..Wanted::of(&mut sweep.cluster)
+        },
+        Command::Check(check) => Wanted {
+            reads_config_itself: check.reads_config(),
+            out: Some(&check.out),
+            engine: check.engine,
+            ..Wanted::of(&mut check.cluster)
+        },
+        Command::Runbook(runbook) => Wanted::of(&mut runbook.prediction.cluster),
+        Command::Incident(incident) => Wanted {
+            reads_config_itself: true,
+            out: incident.out.as_deref(),
+            ..Wanted::of(&mut incident.prediction.cluster)
+        },
+        Command::Tune(tune) => Wanted {
+            own: tune.drill.as_mut(),
+            out: tune.out.as_deref(),
+            engine: tune.engine,
+            ..Wanted::of(&mut tune.cluster)
+        },
+        Command::Upgrade(upgrade) => Wanted {
+            own: Some(&mut upgrade.drill),
+            out: upgrade.out.as_deref(),
+            engine: upgrade.from,
+            ..Wanted::of(&mut upgrade.cluster)
+        },
+        Command::Hunt(hunt) => hunt.wanted_cluster(),
+        Command::Lab(lab) => lab.wanted_cluster(),
+        _ => return None,
+    })
 }
 
 /// An error has been printed already.
@@ -245,7 +225,9 @@ fn execute(mut command: Command) -> Result<Exit, Exit> {
     if let Command::Run(run) = &command {
         run.remove_old_junit();
     }
-    import_clusters(&mut command)?;
+    if let Some(cluster) = wanted_cluster(&mut command) {
+        cluster.import()?;
+    }
     Ok(match command {
         Command::Rehearse(arguments) => rehearse::rehearse(&arguments)?,
         Command::Runbook(arguments) => runbook::runbook(&arguments)?,

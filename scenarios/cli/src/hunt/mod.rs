@@ -18,7 +18,7 @@ use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
 use super::{Exit, Format, files, interrupt, output};
-use crate::cluster::ClusterArguments;
+use crate::cluster::{ClusterArguments, Wanted};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::sweep::Seeds;
@@ -118,6 +118,16 @@ impl FromStr for Time {
 }
 
 impl HuntArguments {
+    /// `--cluster` alone is the drill to hunt on.
+    pub(crate) fn wanted_cluster(&mut self) -> Wanted<'_> {
+        self.drill = self.drill.take().or(self.cluster.file.take());
+        Wanted {
+            own: self.drill.as_mut(),
+            out: Some(&self.out),
+            ..Wanted::of(&mut self.cluster)
+        }
+    }
+
     fn time(&self) -> Duration {
         self.time.map_or(Duration::from_secs(60), |time| time.0)
     }

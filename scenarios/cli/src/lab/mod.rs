@@ -35,7 +35,7 @@ use self::document::Document;
 use self::http::Site;
 use self::state::Lab;
 use super::{Exit, interrupt, output, saved};
-use crate::cluster::ClusterArguments;
+use crate::cluster::{ClusterArguments, Wanted, is_real};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::servers::ServerArguments;
@@ -69,6 +69,19 @@ pub(crate) struct LabArguments {
     /// Only print the address, and open no browser.
     #[arg(long)]
     no_open: bool,
+}
+
+impl LabArguments {
+    /// A real cluster becomes `--cluster`, so that the library runs on it too.
+    pub(crate) fn wanted_cluster(&mut self) -> Wanted<'_> {
+        if self.cluster.file.is_none() {
+            self.cluster.file = self.drill.take_if(|given| !is_log(given) && is_real(given));
+        }
+        Wanted {
+            own: self.drill.as_mut().filter(|given| !is_log(given)),
+            ..Wanted::of(&mut self.cluster)
+        }
+    }
 }
 
 pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
@@ -114,7 +127,7 @@ fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
     Ok(lab)
 }
 
-pub(crate) fn is_log(path: &Path) -> bool {
+fn is_log(path: &Path) -> bool {
     path.extension()
         .is_some_and(|end| end == "ndjson" || end == "gz")
         && !crate::cluster::is_address(path)
