@@ -14,9 +14,9 @@ pub(super) fn failures(run: &Measures) -> usize {
 
 /// Whether the costs of real failures include an outage that no failover ended.
 pub(super) fn has_outage_without_failover(run: &Measures) -> bool {
-    run.outages.iter().any(|outage| {
-        !outage.failed_over && !outage.reason.is_knock_on() && !run.is_background(outage.weather)
-    })
+    run.outages
+        .iter()
+        .any(|outage| outage.stands_alone() && !run.is_background(outage.weather))
 }
 
 pub(super) fn real_failovers(run: &Measures) -> usize {

@@ -250,8 +250,7 @@ fn failover_times(run: &Measures, scope: Scope) -> Vec<Value> {
         let may_fail = !outage.host_survived()
             || scope == Scope::All && outage.weather == Some(WeatherKind::Disturbance);
         let is_undecided = outage.is_open && outage.reason == OutageReason::MasterLost && may_fail;
-        !outage.failed_over
-            && !outage.reason.is_knock_on()
+        outage.stands_alone()
             && (outage.deserved_failover || is_undecided)
             && scope.includes(run, outage.weather, false)
     });
@@ -292,9 +291,7 @@ fn gaps(
         })
     };
     let outages = run.outages.iter().filter(|outage| {
-        !outage.failed_over
-            && !outage.reason.is_knock_on()
-            && scope.includes(run, outage.weather, outage.host_survived())
+        outage.stands_alone() && scope.includes(run, outage.weather, outage.host_survived())
     });
     let own = timed(run, scope)
         .map(of_failover)

@@ -186,10 +186,7 @@ impl Measures {
     pub fn unresolved_outages(&self) -> impl Iterator<Item = &ShardOutage> {
         self.outages.iter().filter(|outage| {
             let was_served = outage.lasted_ms == 0.0 && outage.reason == OutageReason::NotReady;
-            !outage.failed_over
-                && !outage.reason.is_knock_on()
-                && !outage.host_survived()
-                && !was_served
+            outage.stands_alone() && !outage.host_survived() && !was_served
         })
     }
 

@@ -83,6 +83,11 @@ impl ShardOutage {
     pub fn host_survived(&self) -> bool {
         self.weather.is_some_and(WeatherKind::host_survives) && !self.deserved_failover
     }
+
+    /// Whether no failover ended it, nor does it only follow from the outage of another shard. Then no other gap covers it.
+    pub(crate) const fn stands_alone(&self) -> bool {
+        !self.failed_over && !self.reason.is_knock_on()
+    }
 }
 
 impl OutageReason {
