@@ -175,6 +175,17 @@ fn a_stall_that_is_too_short_for_an_outage_can_miss_a_limit_for_the_longest_gap(
 }
 
 #[test]
+fn a_sweep_without_objectives_asks_for_them_whatever_it_varies() {
+    for set in ["step.1.restart-after=3s,5s", TIMEOUTS] {
+        assert_says(
+            &swept("", set, &[]),
+            &["--expect"],
+            &["objective is met", "nothing went wrong"],
+        );
+    }
+}
+
+#[test]
 fn an_outage_that_no_replica_ended_is_not_counted_as_a_failover() {
     let set = "config.hz=10,20";
     let (failovers, failures) = (["minutes in failovers"], ["minutes in failures"]);

@@ -1,6 +1,6 @@
 //! Recommends a configuration.
 
-use redrill_sim::scenario::{AnyMeasure, Measure, Per};
+use redrill_sim::scenario::{AnyMeasure, Measure};
 use serde::Serialize;
 use tiny_sort::stable::sort_by;
 
@@ -11,7 +11,9 @@ use super::statistics::{MeasureStatistics, Statistics};
 use super::tested::{can_miss, not_tested};
 use super::total::Cost;
 use super::weather_runs::{by_seed, rates};
-use super::{Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts};
+use super::{
+    Axis, Configuration, Goal, GoalStatistic, Independence, Sweep, SweepData, YearlyCosts,
+};
 use crate::results::summary::measures_of;
 
 /// Costs that differ by less than this share are the same in practice.
@@ -67,6 +69,14 @@ pub struct ParetoPoint {
     pub per_day: Option<f64>,
     /// Whether no other configuration is better in one measure and at least as good in the other.
     pub on_front: bool,
+}
+
+/// Why a sweep says which values meet the objectives, but recommends none.
+pub(super) enum OnlyMeasures<'s> {
+    /// A fault is no setting.
+    FaultVaries(&'s Axis),
+    /// An objective is met only for this reason, so a harmful setting does as well as any other.
+    NothingWentWrong,
 }
 
 impl Advice {
@@ -182,17 +192,19 @@ impl Sweep {
             .collect()
     }
 
-    /// Whether the sweep says which values meet the objectives, but recommends none. A fault is no setting. And if an
-    /// objective is met only because nothing went wrong, a harmful setting does as well as any other.
-    pub(super) fn only_measures(&self) -> bool {
+    pub(super) fn why_only_measures(&self) -> Option<OnlyMeasures<'_>> {
+        if let Some(fault) = self.data.varied_fault() {
+            return Some(OnlyMeasures::FaultVaries(fault));
+        }
         let mut goals = self.data.all_goals().enumerate();
-        let had_no_occasion = goals.any(|(index, goal)| {
-            let mut results = self.advice.judged.iter().map(|judged| &judged[index]);
-            goal.measure.per() != Per::Run
-                && results.clone().all(|judged| judged.values == 0)
-                && results.any(|judged| judged.judgement == Judgement::Met)
+        let is_calm = goals.any(|(index, goal)| {
+            goal.is_met_only_by_calm(self.advice.judged.iter().map(|judged| &judged[index]))
         });
-        had_no_occasion || self.data.varied_fault().is_some()
+        is_calm.then_some(OnlyMeasures::NothingWentWrong)
+    }
+
+    pub(super) fn only_measures(&self) -> bool {
+        self.why_only_measures().is_some()
     }
 
     /// Completes the advice.

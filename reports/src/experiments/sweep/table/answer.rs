@@ -5,6 +5,7 @@ use redrill_node::{Change, Config};
 use super::recommendation::{PAUSES, long_time, number, rounded_up};
 use super::year::count;
 use super::{Page, percent_of};
+use crate::experiments::sweep::advice::OnlyMeasures;
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
 use crate::experiments::sweep::tested::not_tested;
@@ -17,6 +18,9 @@ use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
 
 const AMONG_MET: &str = "of those that are shown to meet every objective";
+
+const NOTHING_WENT_WRONG: &str = "An objective is met only because nothing went wrong, so no value is recommended. \
+                                  Add a [[step]] that crashes a master.";
 
 /// The advice of a sweep.
 #[must_use]
@@ -321,11 +325,11 @@ impl Page<'_> {
 
     fn to_do(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
-        if let Some(fault) = data.varied_fault().filter(|_| data.has_goals()) {
-            return self.how_to_find(fault);
-        }
-        if self.sweep.only_measures() {
-            return "An objective is met only because nothing went wrong, so no value is recommended. Add a [[step]] that crashes a master.".to_owned();
+        match self.sweep.why_only_measures() {
+            _ if !data.has_goals() => return "Add objectives with --expect.".to_owned(),
+            Some(OnlyMeasures::FaultVaries(fault)) => return self.how_to_find(fault),
+            Some(OnlyMeasures::NothingWentWrong) => return NOTHING_WENT_WRONG.to_owned(),
+            None => {}
         }
         let today = data.current.and_then(|index| {
             let name = self.values(index).join(", ");
@@ -347,7 +351,6 @@ impl Page<'_> {
             }
         });
         let action = match (advice.chosen, self.sweep.between()) {
-            _ if !data.has_goals() => "Add objectives with --expect.".to_owned(),
             (Some(chosen), _) if data.current == Some(chosen) => {
                 "Change nothing: that is today's configuration.".to_owned()
             }
