@@ -212,7 +212,7 @@ fn limits_outage_or_loss(drill: &Drill) -> bool {
     limits.any(|limit| {
         matches!(
             limit.measure,
-            Measure::CoverageGap | Measure::LostAckedWrites
+            Measure::CoverageGap | Measure::WriteGap | Measure::LostAckedWrites
         )
     })
 }
