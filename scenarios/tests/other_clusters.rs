@@ -2,7 +2,7 @@
 
 use redrill::sim::scenario::{AnyMeasure, Trigger, Unit};
 use redrill::sweep::{Options, Sweep};
-use redrill::{Drill, InvalidDrill, LIBRARY, TextStyle};
+use redrill::{Drill, InvalidDrill, LIBRARY, RealServers, TextStyle};
 
 const OTHER: &str = r#"
 engine = "valkey-8.1"
@@ -127,6 +127,16 @@ fn a_limit_of_the_user_for_harm_stays_or_is_named_in_a_warning() {
         );
     }
     assert!(!warnings(&library_on(OTHER, "az-loss")).contains("this limit follows"));
+}
+
+#[test]
+fn a_drill_of_the_user_keeps_its_limits_also_with_a_name_from_the_library() {
+    let text = "cluster.masters = 3\nexpect.lost-acked-writes = 'max <= 5'";
+    let own = Drill::from_text("az-loss".as_ref(), text, &[], RealServers::default()).unwrap();
+    assert_eq!(
+        limits(&on(OTHER, own).unwrap()),
+        ["lost-acked-writes max <= 5"]
+    );
 }
 
 #[test]
