@@ -2,6 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use redrill::Drill;
 use redrill::reports::html::sweep_report;
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
@@ -29,6 +30,11 @@ length = '100ms'
 
 const TIMEOUTS: &str = "config.cluster-node-timeout=500,1000";
 const GAP: &str = "write-gap max < 10s";
+
+fn stall(lasts: &str) -> String {
+    let stall = FAILURE.replace("crash", "stall");
+    stall.replace("restart-after = '5s'", &format!("for = '{lasts}'"))
+}
 
 fn swept(more: &str, set: &str, objectives: &[&str]) -> SweepResult {
     swept_drill(&format!("{FAILURE}{more}"), set, objectives)
@@ -165,13 +171,38 @@ fn an_objective_without_values_is_met_if_the_steps_did_no_harm_but_gives_no_advi
 
 #[test]
 fn a_stall_that_is_too_short_for_an_outage_can_miss_a_limit_for_the_longest_gap() {
-    let stall = FAILURE
-        .replace("crash", "stall")
-        .replace("restart-after", "for");
-    let swept = swept_drill(&stall, "step.1.for=100ms,600ms", &["write-gap max < 300ms"]);
-    let judgements = [0, 1].map(|index| swept.advice.judgement(index));
-    assert_eq!(judgements, [Judgement::Met, Judgement::Missed].map(Some));
-    assert_says(&swept, &[], &["cannot be judged"]);
+    let set = "step.1.for=100ms,600ms";
+    let judgements = |swept: &SweepResult| [0, 1].map(|index| swept.advice.judgement(index));
+    let longest = swept_drill(&stall("1s"), set, &["write-gap max < 550ms"]);
+    assert_eq!(
+        judgements(&longest),
+        [Judgement::Met, Judgement::Missed].map(Some)
+    );
+    assert_says(&longest, &[], &["cannot be judged"]);
+    let quantile = swept_drill(&stall("1s"), set, &["write-gap p95 < 550ms"]);
+    assert_eq!(
+        judgements(&quantile),
+        [Judgement::Met, Judgement::Inconclusive].map(Some)
+    );
+}
+
+#[test]
+fn a_sweep_meets_a_limit_for_the_longest_gap_only_if_its_runs_do() {
+    let mut seen = Vec::new();
+    for lasts in ["50ms", "100ms", "300ms"] {
+        for measure in ["write-gap", "read-gap"] {
+            for limit in [150, 250, 400, 900].map(|ms| format!("max < {ms}ms")) {
+                let objective = format!("{measure} {limit}");
+                let swept = swept_drill(&stall(lasts), "config.hz=10", &[&objective]);
+                let drill = Drill::parse(&format!("expect.{measure} = '{limit}'{}", stall(lasts)));
+                let passed = drill.unwrap().seeds(0..4).run().unwrap().passed();
+                let is_met = swept.advice.judgement(0) == Some(Judgement::Met);
+                assert_eq!(is_met, passed, "{objective} with a stall of {lasts}");
+                seen.push(passed);
+            }
+        }
+    }
+    assert!(seen.contains(&true) && seen.contains(&false));
 }
 
 #[test]

@@ -201,6 +201,16 @@ impl History<'_> {
             || self.reaches_a_limit(self.window(outage))
     }
 
+    /// Also of the outages that are too short for results to list. A limit would make them [notable](Self::is_notable).
+    pub(crate) fn longest_gap_or_wait(&self, is_write: bool) -> Option<Length> {
+        let gaps = self.outages_of_drill().filter_map(|outage| {
+            let [write, read] = self.gaps(self.window(outage));
+            if is_write { write } else { read }
+        });
+        gaps.chain([self.longest_wait(is_write)?])
+            .max_by_key(|length| length.us)
+    }
+
     pub(crate) fn longest_outage(&self) -> Length {
         let is_own = |outage: &&Outage| self.part.has_any_of(&outage.slots);
         let lengths = self

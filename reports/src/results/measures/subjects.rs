@@ -96,18 +96,18 @@ impl Measures {
         self.outages.is_empty() && self.failovers.is_empty()
     }
 
-    /// See [`Sample::ceiling`]. A client can wait without an outage, so that of a gap is the longest wait.
+    /// See [`Sample::ceiling`]. A client can wait without an outage, so that of a gap is at least the longest wait.
     fn ceiling(
         &self,
         measure: AnyMeasure,
-        longest_wait: impl Fn(bool) -> Option<Length>,
+        longest: impl Fn(bool) -> Option<Length>,
     ) -> Option<f64> {
         let had_no_occasion = self.is_calm() && self.values(measure).is_empty();
         if !had_no_occasion || measure.per() == Per::Run || self.why_incomplete(measure).is_some() {
             return None;
         }
         match GAPS.into_iter().find(|(gap, _)| *gap == measure) {
-            Some((_, is_write)) => longest_wait(is_write).map(Length::ms),
+            Some((_, is_write)) => longest(is_write).map(Length::ms),
             None => Some(0.0),
         }
     }
@@ -131,8 +131,8 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
     };
     // Also for those without a limit, because the objectives of a sweep are not in the log.
     for &measure in AnyMeasure::ALL {
-        if let Some(ceiling) = measures.ceiling(measure, |is_write| history.longest_wait(is_write))
-        {
+        let longest = |is_write| history.longest_gap_or_wait(is_write);
+        if let Some(ceiling) = measures.ceiling(measure, longest) {
             measures.later_mut().ceilings.insert(measure, ceiling);
         }
     }
