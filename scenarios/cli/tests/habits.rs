@@ -376,16 +376,24 @@ fn no_command_replaces_or_removes_a_file_of_the_user() {
 #[test]
 fn a_saved_summary_does_not_make_a_report_or_a_script_beside_it_ours() {
     let summary = Folder::new().run("run mine.toml --format json").out;
-    for (command, file) in [
-        ("run", "report.html"),
-        ("rehearse", "plan.sh"),
-        ("rehearse", "cluster.toml"),
+    let rehearse = use_of("rehearse").unwrap();
+    for (command, file, is_needed) in [
+        (use_of("run").unwrap(), "report.html", true),
+        (
+            &rehearse.replace("mine.toml", "nodes.txt"),
+            "cluster.toml",
+            true,
+        ),
+        // Without a plan, the rehearsal would remove it as stale.
+        (rehearse, "plan.sh", false),
     ] {
         let folder = Folder::new();
         folder.write("summary.json", &summary);
         folder.write(file, "mine");
-        folder.run(&format!("{} --out .", use_of(command).unwrap()));
+        let done = folder.run(&format!("{command} --out ."));
         assert_eq!(folder.read(file), "mine", "{file}");
+        let is_refused = done.code == 2 && done.err.contains(file);
+        assert_eq!(is_refused, is_needed, "{file}: {}", done.err);
     }
 }
 
