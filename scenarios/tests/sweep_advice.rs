@@ -135,7 +135,7 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
 fn a_sweep_says_so_if_no_master_has_failed() {
     let (set, said) = ("config.hz=10,20", ["which none did here"]);
     assert_says(
-        &swept_drill(&FAILURE.replace("m1", "r1"), set, &["failovers max < 1"]),
+        &swept_drill(&FAILURE.replace("m1", "r1"), set, &["latency-p99 max < 1s"]),
         &said,
         &["unknown time"],
     );
@@ -147,13 +147,19 @@ fn a_sweep_says_so_if_no_master_has_failed() {
 }
 
 #[test]
-fn an_objective_without_values_is_met_if_the_steps_did_no_harm_but_gives_no_advice() {
+fn a_limit_of_harm_is_met_if_the_steps_did_none_but_gives_no_advice() {
     let harmless = FAILURE.replace("m1", "r1");
     let (set, said) = (
         "config.appendfsync=always,no",
         "only because nothing went wrong",
     );
-    for objective in [GAP, "write-gap p95 < 1s", "failover-time max < 1s"] {
+    let of_failovers = [GAP, "write-gap p95 < 1s", "failover-time max < 1s"];
+    let of_runs = [
+        "coverage-gap max < 1s",
+        "lost-acked-writes max <= 0",
+        "failovers max < 1",
+    ];
+    for objective in of_failovers.into_iter().chain(of_runs) {
         let swept = swept_drill(&harmless, set, &[objective]);
         assert_eq!(swept.outcome(), DrillOutcome::Pass, "{objective}");
         assert_says(
@@ -163,6 +169,11 @@ fn an_objective_without_values_is_met_if_the_steps_did_no_harm_but_gives_no_advi
         );
     }
     assert_says(&swept("", set, &[GAP]), &["Take "], &[said]);
+    let latency = swept_drill(&harmless, set, &["latency-p99 max < 1s"]);
+    assert_says(&latency, &["Take "], &[said]);
+    let one_missed = ["write-gap max < 300ms", "failover-time max < 10s"];
+    let missed = swept_drill(&stall("600ms"), "config.hz=10,20", &one_missed);
+    assert_says(&missed, &["None of these configurations"], &[said]);
     // Calm runs say nothing about a failure of the weather.
     let swept = swept_drill(&(harmless + PAUSES), set, &[GAP]);
     assert_eq!(swept.outcome(), DrillOutcome::Inconclusive);
@@ -193,7 +204,7 @@ fn a_sweep_meets_a_limit_for_the_longest_gap_only_if_its_runs_do() {
         for measure in ["write-gap", "read-gap"] {
             for limit in [150, 250, 400, 900].map(|ms| format!("max < {ms}ms")) {
                 let objective = format!("{measure} {limit}");
-                let swept = swept_drill(&stall(lasts), "config.hz=10", &[&objective]);
+                let swept = swept_drill(&stall(lasts), "config.hz=10,20", &[&objective]);
                 let drill = Drill::parse(&format!("expect.{measure} = '{limit}'{}", stall(lasts)));
                 let passed = drill.unwrap().seeds(0..4).run().unwrap().passed();
                 let is_met = swept.advice.judgement(0) == Some(Judgement::Met);

@@ -134,6 +134,13 @@ impl Advice {
     }
 }
 
+/// Whether no run had an outage or a failover. Weather has runs of its own, in which it does harm.
+fn is_calm(data: &SweepData) -> bool {
+    let configurations = data.configurations.iter();
+    let mut runs = configurations.flat_map(|configuration| measures_of(&configuration.runs));
+    !data.has_weather && runs.all(|run| run.is_calm())
+}
+
 fn judge(
     goal: &Goal<AnyMeasure>,
     configuration: &Configuration,
@@ -197,10 +204,13 @@ impl Sweep {
             return Some(OnlyMeasures::FaultVaries(fault));
         }
         let mut goals = self.data.all_goals().enumerate();
-        let is_calm = goals.any(|(index, goal)| {
-            goal.is_met_only_by_calm(self.advice.judged.iter().map(|judged| &judged[index]))
+        let meets_a_limit_of_harm = goals.any(|(index, goal)| {
+            let mut results = self.advice.judged.iter().map(|judged| &judged[index]);
+            goal.limits_harm() && results.any(|judged| judged.judgement == Judgement::Met)
         });
-        is_calm.then_some(OnlyMeasures::NothingWentWrong)
+        let has_candidate = self.advice.best() != Some(Judgement::Missed);
+        (meets_a_limit_of_harm && has_candidate && is_calm(&self.data))
+            .then_some(OnlyMeasures::NothingWentWrong)
     }
 
     pub(super) fn only_measures(&self) -> bool {

@@ -1,6 +1,6 @@
 //! Objectives (`--expect`), and whether a configuration meets them.
 
-use redrill_sim::scenario::{AnyMeasure, Comparison, Measure, Per, Unit};
+use redrill_sim::scenario::{AnyMeasure, Comparison, Measure, Unit};
 use serde::{Deserialize, Serialize};
 
 use super::Independence;
@@ -189,14 +189,12 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
         })
     }
 
-    /// Whether no configuration has a value, and yet one meets the objective. Only [`Self::judge_calm`] says that.
-    pub(super) fn is_met_only_by_calm<'j>(
-        &self,
-        mut configurations: impl Iterator<Item = &'j Judged> + Clone,
-    ) -> bool {
-        self.measure.into().per() != Per::Run
-            && configurations.clone().all(|judged| judged.values == 0)
-            && configurations.any(|judged| judged.judgement == Judgement::Met)
+    /// Whether it limits what failures do. The others limit what a healthy cluster costs too.
+    pub(super) fn limits_harm(&self) -> bool {
+        !matches!(
+            self.measure.into(),
+            AnyMeasure::LatencyP99 | AnyMeasure::BusBandwidth
+        )
     }
 
     /// Whether the estimate is within the limit, whatever its interval is.
