@@ -132,6 +132,15 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
 }
 
 #[test]
+fn the_order_of_the_values_breaks_no_tie_if_todays_is_not_among_them() {
+    for (values, both) in [("no,always", "no or always"), ("always,no", "always or no")] {
+        let drill = format!("config.appendfsync = 'everysec'{FAILURE}");
+        let swept = swept_drill(&drill, &format!("config.appendfsync={values}"), &[GAP]);
+        assert_says(&swept, &[both], &["CONFIG SET"]);
+    }
+}
+
+#[test]
 fn a_sweep_says_so_if_no_master_has_failed() {
     let (set, said) = ("config.hz=10,20", ["which none did here"]);
     assert_says(

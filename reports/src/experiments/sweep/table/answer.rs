@@ -275,8 +275,8 @@ impl Page<'_> {
         others
     }
 
-    /// Returns the values to advise for each axis. If the user's value is unknown, we add the values that tie with the chosen
-    /// one, so that the user can keep theirs. Every combination of the returned values ties with the chosen configuration.
+    /// Returns the values to advise for each axis. If the user's value is unknown or cannot break a tie between words, we
+    /// add the values that tie with the chosen one. Every combination of the returned values ties with the chosen configuration.
     fn chosen_values(&self, chosen: usize) -> Vec<Vec<&str>> {
         let data = &self.sweep.data;
         let (as_good, allowed) = (
@@ -295,7 +295,7 @@ impl Page<'_> {
             .map(|value| vec![value])
             .collect();
         for (index, axis) in data.axes.iter().enumerate() {
-            if data.has_todays_value(chosen, index).is_some() {
+            if data.has_todays_value(chosen, index).is_some() && !axis.omits_own_word() {
                 continue;
             }
             let first = all[index][0];
