@@ -190,6 +190,21 @@ fn a_limit_of_harm_is_met_if_the_steps_did_none_but_gives_no_advice() {
 }
 
 #[test]
+fn a_limit_gives_advice_if_one_value_misses_it_but_not_if_none_has_a_failover() {
+    let said = ["only because nothing went wrong"];
+    let set = "workload.clients.timeout=200ms,2s";
+    let missed_once = swept_drill(&stall("600ms"), set, &["failed-operations max < 0.1%"]);
+    assert_says(&missed_once, &["Take timeout 2s"], &said);
+    let set = "config.min-replicas-to-write=0,1";
+    let unmeasured = swept_drill(
+        &FAILURE.replace("m1", "r1"),
+        set,
+        &["failover-time max < 1s"],
+    );
+    assert_says(&unmeasured, &said, &["Take ", "CONFIG SET"]);
+}
+
+#[test]
 fn a_stall_that_is_too_short_for_an_outage_can_miss_a_limit_for_the_longest_gap() {
     let set = "step.1.for=100ms,600ms";
     let judgements = |swept: &SweepResult| [0, 1].map(|index| swept.advice.judgement(index));

@@ -1,6 +1,6 @@
 //! Recommends a configuration.
 
-use redrill_sim::scenario::{AnyMeasure, Measure};
+use redrill_sim::scenario::{AnyMeasure, Measure, Per};
 use serde::Serialize;
 use tiny_sort::stable::sort_by;
 
@@ -204,13 +204,20 @@ impl Sweep {
             return Some(OnlyMeasures::FaultVaries(fault));
         }
         let mut goals = self.data.all_goals().enumerate();
-        let meets_a_limit_of_harm = goals.any(|(index, goal)| {
-            let mut results = self.advice.judged.iter().map(|judged| &judged[index]);
-            goal.limits_harm() && results.any(|judged| judged.judgement == Judgement::Met)
-        });
+        let has_idle_goal = goals.any(|(index, goal)| self.had_no_occasion(&goal, index));
         let has_candidate = self.advice.best() != Some(Judgement::Missed);
-        (meets_a_limit_of_harm && has_candidate && is_calm(&self.data))
-            .then_some(OnlyMeasures::NothingWentWrong)
+        (has_idle_goal && has_candidate).then_some(OnlyMeasures::NothingWentWrong)
+    }
+
+    /// Whether the objective with this index is met, but nothing happened that could have missed it.
+    fn had_no_occasion(&self, goal: &Goal<AnyMeasure>, index: usize) -> bool {
+        let results = || self.advice.judged.iter().map(|judged| &judged[index]);
+        let has = |wanted| results().any(|judged| judged.judgement == wanted);
+        let is_idle = match goal.measure.per() {
+            Per::Run => goal.limits_harm() && is_calm(&self.data),
+            Per::Failover | Per::Mistake => results().all(|judged| judged.values == 0),
+        };
+        is_idle && has(Judgement::Met) && !has(Judgement::Missed)
     }
 
     pub(super) fn only_measures(&self) -> bool {
