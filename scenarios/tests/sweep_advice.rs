@@ -133,11 +133,20 @@ fn a_setting_that_makes_no_difference_is_not_changed() {
 
 #[test]
 fn the_order_of_the_values_breaks_no_tie_if_todays_is_not_among_them() {
-    for (values, both) in [("no,always", "no or always"), ("always,no", "always or no")] {
-        let drill = format!("config.appendfsync = 'everysec'{FAILURE}");
-        let swept = swept_drill(&drill, &format!("config.appendfsync={values}"), &[GAP]);
-        assert_says(&swept, &[both], &["CONFIG SET"]);
+    let drill = format!("config.appendfsync = 'everysec'\nconfig.repl-timeout = 60{FAILURE}");
+    let swept = |set: &str| swept_drill(&drill, &format!("config.{set}"), &[GAP]);
+    for (set, both) in [
+        ("appendfsync=no,always", "no or always"),
+        ("appendfsync=always,no", "always or no"),
+        ("repl-timeout=30,90", "30 or 90"),
+    ] {
+        assert_says(&swept(set), &[both], &["CONFIG SET"]);
     }
+    assert_says(
+        &swept("appendfsync=always,EVERYSEC"),
+        &["Change nothing"],
+        &["or always"],
+    );
 }
 
 #[test]

@@ -206,12 +206,6 @@ impl Axis {
         let table = self.path.split('.').next();
         self.values.len() > 1 && matches!(table, Some("step" | "weather" | "duration"))
     }
-
-    /// Whether the drill's own value is a word, such as `everysec`, and not among the values.
-    pub(crate) fn omits_own_word(&self) -> bool {
-        let own = self.own.as_ref();
-        own.is_some_and(|own| own.position.is_none() && !self.values.contains(own))
-    }
 }
 
 impl Configuration {

@@ -275,7 +275,7 @@ impl Page<'_> {
         others
     }
 
-    /// Returns the values to advise for each axis. If the user's value is unknown or cannot break a tie between words, we
+    /// Returns the values to advise for each axis. If the user's value is unknown or was not swept, it breaks no tie, so we
     /// add the values that tie with the chosen one. Every combination of the returned values ties with the chosen configuration.
     fn chosen_values(&self, chosen: usize) -> Vec<Vec<&str>> {
         let data = &self.sweep.data;
@@ -295,7 +295,9 @@ impl Page<'_> {
             .map(|value| vec![value])
             .collect();
         for (index, axis) in data.axes.iter().enumerate() {
-            if data.has_todays_value(chosen, index).is_some() && !axis.omits_own_word() {
+            let is_todays = |other| data.has_todays_value(other, index) == Some(true);
+            // Costs depend on the node-timeout, so its lowest estimate is no accident of the order.
+            if axis.path == NODE_TIMEOUT || (0..data.configurations.len()).any(is_todays) {
                 continue;
             }
             let first = all[index][0];
