@@ -2,14 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{RealNames, Sentence};
+
 use crate::text::grouped;
 use crate::text::table::Side;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct CopyRow {
     /// The master of its shard.
-    pub shard: String,
-    pub node: String,
+    pub shard: Sentence,
+    pub node: Sentence,
     /// `master`, `replica`, or `alone` for a node without its `nodes.conf`.
     pub role: String,
     /// `memory` or `files`.
@@ -30,10 +32,10 @@ impl CopyRow {
         ("how recent", Side::Left),
     ];
 
-    pub(crate) fn cells(&self) -> Vec<String> {
+    pub(crate) fn cells(&self, names: &RealNames) -> Vec<String> {
         let mark = if self.is_kept { " (keep)" } else { "" };
         vec![
-            self.node.clone(),
+            self.node.shown(names),
             self.role.clone(),
             self.place.clone(),
             self.keys.map_or_else(|| "?".to_owned(), grouped),

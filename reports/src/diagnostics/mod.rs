@@ -8,6 +8,7 @@ pub mod codes;
 mod copies;
 pub mod naming;
 mod real_names;
+mod sentence;
 mod terminal;
 #[cfg(test)]
 mod tests;
@@ -19,6 +20,7 @@ use crate::text::counted;
 pub use codes::Code;
 pub use copies::CopyRow;
 pub use real_names::RealNames;
+pub use sentence::{Argument, Draft, Sentence, sentence};
 pub use terminal::{Block, Screen, Section, View, WrittenFile};
 
 /// In the order in which people read them.
@@ -44,36 +46,36 @@ pub struct Diagnostic {
     pub code: Code,
     pub severity: Severity,
     /// The cause in about one line, without a full stop. That of a question completes "The input does not show".
-    pub title: String,
+    pub title: Sentence,
     /// Pictures mark them.
-    pub nodes: Vec<String>,
+    pub nodes: Vec<Sentence>,
     /// The strongest first, because the terminal shows only a few.
-    pub evidence: Vec<String>,
-    pub consequence: Option<String>,
+    pub evidence: Vec<Sentence>,
+    pub consequence: Option<Sentence>,
     /// Those of each shard that is down, with that of its master first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<CopyRow>,
     /// Warnings about data, and what not to do.
-    pub cautions: Vec<String>,
+    pub cautions: Vec<Sentence>,
     pub next_steps: Vec<NextStep>,
     /// Only for `--details`, the page and JSON.
-    pub details: Vec<String>,
+    pub details: Vec<Sentence>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct NextStep {
     /// Completes "if". Steps with a condition are alternatives.
-    pub when: Option<String>,
+    pub when: Option<Sentence>,
     /// Without a full stop.
-    pub action: String,
+    pub action: Sentence,
     /// They are shown wherever the action is.
-    pub cautions: Vec<String>,
+    pub cautions: Vec<Sentence>,
     /// What the step changes on the nodes, such as `r1> CLUSTER FAILOVER`. These lines are not for a shell.
-    pub changes: Vec<String>,
+    pub changes: Vec<Sentence>,
     /// What to type.
     pub commands: Vec<String>,
     /// Only for `--details`, the page and JSON.
-    pub details: Vec<String>,
+    pub details: Vec<Sentence>,
 }
 
 /// The diagnostics of one command.
@@ -82,9 +84,11 @@ pub struct Answer {
     /// The first word. By default it follows from the worst severity.
     pub verdict: &'static str,
     /// The headline if no diagnostic is a problem, without a full stop.
-    pub otherwise: String,
+    pub otherwise: Sentence,
     /// What was read or simulated, as sentences.
-    pub basis: String,
+    pub basis: Sentence,
+    /// What people read for the nodes in it, and in the sections of its screen.
+    pub names: RealNames,
     diagnostics: Vec<Diagnostic>,
 }
 
@@ -120,7 +124,7 @@ impl Severity {
 
 impl Diagnostic {
     #[must_use]
-    pub fn new(severity: Severity, code: Code, title: impl Into<String>) -> Self {
+    pub fn new(severity: Severity, code: Code, title: impl Into<Sentence>) -> Self {
         Self {
             code,
             severity,
@@ -135,26 +139,34 @@ impl Diagnostic {
         }
     }
 
+    /// By their names in the drill.
     #[must_use]
-    pub fn nodes(mut self, names: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub fn nodes(mut self, names: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+        self.nodes.extend(names.into_iter().map(Sentence::node));
+        self
+    }
+
+    /// The same for nodes that have their final names already, such as those of logs.
+    #[must_use]
+    pub fn named_nodes(mut self, names: impl IntoIterator<Item = impl Into<Sentence>>) -> Self {
         self.nodes.extend(names.into_iter().map(Into::into));
         self
     }
 
     #[must_use]
-    pub fn evidence(mut self, lines: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub fn evidence(mut self, lines: impl IntoIterator<Item = impl Into<Sentence>>) -> Self {
         self.evidence.extend(lines.into_iter().map(Into::into));
         self
     }
 
     #[must_use]
-    pub fn consequence(mut self, sentences: impl Into<String>) -> Self {
+    pub fn consequence(mut self, sentences: impl Into<Sentence>) -> Self {
         self.consequence = Some(sentences.into());
         self
     }
 
     #[must_use]
-    pub fn cautions(mut self, sentences: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub fn cautions(mut self, sentences: impl IntoIterator<Item = impl Into<Sentence>>) -> Self {
         self.cautions.extend(sentences.into_iter().map(Into::into));
         self
     }
@@ -166,19 +178,14 @@ impl Diagnostic {
     }
 
     #[must_use]
-    pub fn details(mut self, sentences: impl IntoIterator<Item = impl Into<String>>) -> Self {
+    pub fn details(mut self, sentences: impl IntoIterator<Item = impl Into<Sentence>>) -> Self {
         self.details.extend(sentences.into_iter().map(Into::into));
         self
     }
 
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+    pub fn sentences_mut(&mut self) -> impl Iterator<Item = &mut Sentence> {
         let of_steps = self.next_steps.iter_mut().flat_map(|step| {
-            let lists = [
-                &mut step.cautions,
-                &mut step.changes,
-                &mut step.commands,
-                &mut step.details,
-            ];
+            let lists = [&mut step.cautions, &mut step.changes, &mut step.details];
             lists
                 .into_iter()
                 .flatten()
@@ -192,13 +199,19 @@ impl Diagnostic {
             &mut self.details,
         ];
         let own = lists.into_iter().flatten().chain(&mut self.consequence);
-        own.chain([&mut self.title]).chain(of_steps)
+        let of_copies = self
+            .copies
+            .iter_mut()
+            .flat_map(|copy| [&mut copy.shard, &mut copy.node]);
+        own.chain([&mut self.title])
+            .chain(of_steps)
+            .chain(of_copies)
     }
 
     /// All its sentences in one paragraph, for the comments of drills and for released fields that hold text.
     #[must_use]
-    pub fn paragraph(&self) -> String {
-        let mut sentences = vec![format!("{}.", self.title)];
+    pub fn paragraph(&self) -> Sentence {
+        let mut sentences = vec![sentence!("{}.", self.title)];
         sentences.extend(self.evidence.iter().cloned());
         sentences.extend(self.consequence.clone());
         sentences.extend(self.cautions.iter().cloned());
@@ -207,13 +220,13 @@ impl Diagnostic {
             sentences.extend(step.cautions.iter().cloned());
         }
         sentences.extend(self.details.iter().cloned());
-        sentences.join(" ")
+        Sentence::join(sentences, " ")
     }
 }
 
 impl NextStep {
     #[must_use]
-    pub fn new(action: impl Into<String>) -> Self {
+    pub fn new(action: impl Into<Sentence>) -> Self {
         Self {
             action: action.into(),
             ..Self::default()
@@ -228,10 +241,10 @@ impl NextStep {
 
     /// The action with its condition.
     #[must_use]
-    pub fn sentence(&self) -> String {
+    pub fn sentence(&self) -> Sentence {
         match &self.when {
-            Some(when) => format!("If {when}: {}.", self.action),
-            None => format!("{}.", self.action),
+            Some(when) => sentence!("If {}: {}.", when, self.action),
+            None => sentence!("{}.", self.action),
         }
     }
 }
@@ -241,8 +254,8 @@ impl Answer {
     #[must_use]
     pub fn new(
         mut diagnostics: Vec<Diagnostic>,
-        otherwise: impl Into<String>,
-        basis: impl Into<String>,
+        otherwise: impl Into<Sentence>,
+        basis: impl Into<Sentence>,
     ) -> Self {
         sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
         let worst = diagnostics.first().map(|first| first.severity);
@@ -250,8 +263,15 @@ impl Answer {
             verdict: worst.unwrap_or(Severity::Note).verdict(),
             otherwise: otherwise.into(),
             basis: basis.into(),
+            names: RealNames::default(),
             diagnostics,
         }
+    }
+
+    #[must_use]
+    pub fn with_names(mut self, names: &RealNames) -> Self {
+        self.names.clone_from(names);
+        self
     }
 
     /// The worst first.
@@ -272,7 +292,7 @@ impl Answer {
 
     /// The cause of the worst problem. A question is never the headline.
     #[must_use]
-    pub fn headline(&self) -> &str {
+    pub fn headline(&self) -> &Sentence {
         let worst = self.problems().next();
         worst.map_or(&self.otherwise, |problem| &problem.title)
     }

@@ -1,6 +1,6 @@
 //! An answer in the terminal: the verdict, the problems, the tables of the command, the open questions, and the files.
 
-use super::{Answer, CopyRow, Diagnostic, NextStep, Severity};
+use super::{Answer, CopyRow, Diagnostic, NextStep, RealNames, Sentence, Severity, sentence};
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, paint, wrapped};
 
@@ -41,19 +41,19 @@ pub struct Screen {
 #[derive(Clone, Debug)]
 pub struct Section {
     /// It may be empty.
-    pub title: String,
+    pub title: Sentence,
     pub blocks: Vec<Block>,
 }
 
 #[derive(Clone, Debug)]
 pub enum Block {
     /// Without indentation.
-    Paragraph(String),
-    Sentences(String),
+    Paragraph(Sentence),
+    Sentences(Sentence),
     /// All lines of the text begin behind the label, such as a time.
     Item {
         label: String,
-        text: String,
+        text: Sentence,
     },
     Step(NextStep),
     /// With the label that the steps of a diagnostic have.
@@ -69,9 +69,21 @@ pub struct WrittenFile {
     pub path: String,
 }
 
+impl Block {
+    #[must_use]
+    pub fn paragraph(text: impl Into<Sentence>) -> Self {
+        Self::Paragraph(text.into())
+    }
+
+    #[must_use]
+    pub fn sentences(text: impl Into<Sentence>) -> Self {
+        Self::Sentences(text.into())
+    }
+}
+
 impl Section {
     #[must_use]
-    pub fn new(title: impl Into<String>, blocks: impl IntoIterator<Item = Block>) -> Self {
+    pub fn new(title: impl Into<Sentence>, blocks: impl IntoIterator<Item = Block>) -> Self {
         Self {
             title: title.into(),
             blocks: blocks.into_iter().collect(),
@@ -79,13 +91,18 @@ impl Section {
     }
 
     #[must_use]
-    pub fn of_sentences(title: &str, sentences: impl IntoIterator<Item = String>) -> Self {
-        Self::new(title, sentences.into_iter().map(Block::Sentences))
+    pub fn of_sentences(
+        title: &str,
+        sentences: impl IntoIterator<Item = impl Into<Sentence>>,
+    ) -> Self {
+        Self::new(title, sentences.into_iter().map(Block::sentences))
     }
 
+    /// With the names of the drill.
     #[must_use]
     pub fn text(&self, view: View) -> String {
-        let mut out = Writer::new(view);
+        let names = RealNames::default();
+        let mut out = Writer::new(view, &names);
         out.section(self);
         out.text
     }
@@ -102,6 +119,15 @@ impl Screen {
         }
     }
 
+    /// With the legend in its details. A table has its layout already, so it must have got its names before.
+    #[must_use]
+    pub fn with_real_names(mut self, names: &RealNames) -> Self {
+        self.answer.names.clone_from(names);
+        self.details
+            .push(Section::new("", names.legend().map(Block::paragraph)));
+        self
+    }
+
     #[must_use]
     pub fn text(&self, view: View) -> String {
         self.opening(view) + &self.rest(view)
@@ -110,7 +136,7 @@ impl Screen {
     /// The verdict and the problems. A command can print them before it has the [rest](Self::rest).
     #[must_use]
     pub fn opening(&self, view: View) -> String {
-        let mut out = Writer::new(view);
+        let mut out = Writer::new(view, &self.answer.names);
         out.verdict(&self.answer);
         let all = self.answer.diagnostics().iter();
         let proved = all.filter(|diagnostic| diagnostic.severity < Severity::Question);
@@ -122,7 +148,7 @@ impl Screen {
 
     #[must_use]
     pub fn rest(&self, view: View) -> String {
-        let mut out = Writer::new(view);
+        let mut out = Writer::new(view, &self.answer.names);
         for section in &self.sections {
             out.section(section);
         }
@@ -143,15 +169,17 @@ impl Screen {
     }
 }
 
-struct Writer {
+struct Writer<'a> {
     view: View,
+    names: &'a RealNames,
     text: String,
 }
 
-impl Writer {
-    const fn new(view: View) -> Self {
+impl<'a> Writer<'a> {
+    const fn new(view: View, names: &'a RealNames) -> Self {
         Self {
             view,
+            names,
             text: String::new(),
         }
     }
@@ -167,15 +195,16 @@ impl Writer {
     }
 
     /// All lines of `text` begin behind `start`.
-    fn hanging(&mut self, start: &str, text: &str) {
+    fn hanging(&mut self, start: &str, text: impl Into<Sentence>) {
+        let text = text.into().shown(self.names);
         let columns = console::measure_text_width(start);
-        let lines = wrapped(text, TERMINAL_WIDTH.saturating_sub(columns));
+        let lines = wrapped(&text, TERMINAL_WIDTH.saturating_sub(columns));
         let lines = lines.replace('\n', &format!("\n{}", " ".repeat(columns)));
         self.text += &format!("{start}{lines}\n");
     }
 
     /// The first items, and the number of the others. One more item is no longer than the line that would count it.
-    fn select<'a, T>(&self, all: &'a [T], most: usize) -> (&'a [T], usize) {
+    fn select<'t, T>(&self, all: &'t [T], most: usize) -> (&'t [T], usize) {
         if self.view.details || all.len() <= most + 1 {
             (all, 0)
         } else {
@@ -183,24 +212,24 @@ impl Writer {
         }
     }
 
-    fn first_of(&mut self, indent: &str, all: &[String], most: usize) {
+    fn first_of(&mut self, indent: &str, all: &[Sentence], most: usize) {
         let (shown, more) = self.select(all, most);
         for line in shown {
             self.hanging(indent, line);
         }
         if more > 0 {
-            self.hanging(indent, &format!("and {more} more"));
+            self.hanging(indent, format!("and {more} more"));
         }
     }
 
-    fn cautions(&mut self, indent: &str, cautions: &[String]) {
+    fn cautions(&mut self, indent: &str, cautions: &[Sentence]) {
         let start = format!("{indent}{} ", self.paint(YELLOW, "!"));
         for caution in cautions {
             self.hanging(&start, caution);
         }
     }
 
-    fn details(&mut self, indent: &str, details: &[String]) {
+    fn details(&mut self, indent: &str, details: &[Sentence]) {
         if self.view.details {
             for sentences in details {
                 self.hanging(indent, sentences);
@@ -212,9 +241,9 @@ impl Writer {
         let worst = answer.diagnostics().first();
         let colour = colour(worst.map_or(Severity::Note, |worst| worst.severity));
         let start = format!("{}  ", self.paint(colour, answer.verdict));
-        self.hanging(&start, &answer.counts());
+        self.hanging(&start, answer.counts());
         if answer.problems().next().is_none() {
-            self.hanging("", &format!("{}.", answer.otherwise));
+            self.hanging("", sentence!("{}.", answer.otherwise));
         }
         self.hanging("", &answer.basis);
     }
@@ -225,13 +254,13 @@ impl Writer {
         let head = format!(
             "{} {}",
             self.paint(colour(diagnostic.severity), &label),
-            self.paint(BOLD, &diagnostic.title)
+            self.paint(BOLD, &diagnostic.title.shown(self.names))
         );
         let lines = wrapped(&head, TERMINAL_WIDTH);
         let (first, rest) = lines.split_once('\n').unwrap_or((&lines, ""));
         self.text += &format!("{first}\n");
         if !rest.is_empty() {
-            self.hanging("    ", &rest.replace('\n', " "));
+            self.hanging("    ", rest.replace('\n', " "));
         }
         if has_room || self.view.details {
             self.first_of("  ", &diagnostic.evidence, MOST_EVIDENCE);
@@ -255,11 +284,11 @@ impl Writer {
         let (shown, more) = self.select(&shards, MOST_SHARDS);
         let mut table = Table::new(&CopyRow::COLUMNS);
         for row in shown.iter().copied().flatten() {
-            table.row(row.cells());
+            table.row(row.cells(self.names));
         }
         self.text += &table.render_within(TERMINAL_WIDTH, "    ", 1);
         if more > 0 {
-            self.hanging("    ", &format!("and {more} more shards"));
+            self.hanging("    ", format!("and {more} more shards"));
         }
     }
 
@@ -269,7 +298,7 @@ impl Writer {
 
     /// Cautions come before the commands, and a command stays in one line so that it can be copied.
     fn step(&mut self, start: &str, step: &NextStep) {
-        self.hanging(start, &step.sentence());
+        self.hanging(start, step.sentence());
         self.cautions("    ", &step.cautions);
         self.details("    ", &step.details);
         self.first_of("      ", &step.changes, MOST_CHANGES);
@@ -316,7 +345,7 @@ impl Writer {
             }
         }
         if more > 0 {
-            self.hanging("  - ", &format!("and {more} more"));
+            self.hanging("  - ", format!("and {more} more"));
         }
         match inquiry {
             Some((step, count)) if count == questions.len() => self.step("  To find out: ", step),
@@ -326,10 +355,10 @@ impl Writer {
     }
 
     fn question(&mut self, question: &Diagnostic, shared: Option<&NextStep>) {
-        let mut sentences = vec![format!("{}.", question.title)];
+        let mut sentences = vec![sentence!("{}.", question.title)];
         sentences.extend(question.consequence.clone());
         sentences.extend(question.cautions.iter().cloned());
-        self.hanging("  - ", &sentences.join(" "));
+        self.hanging("  - ", Sentence::join(sentences, " "));
         self.details("    ", &question.evidence);
         self.details("    ", &question.details);
         for step in &question.next_steps {

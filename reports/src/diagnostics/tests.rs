@@ -73,3 +73,46 @@ fn long_sentences_are_wrapped_but_commands_are_not() {
     let too_wide: Vec<_> = text.lines().filter(|line| line.len() > 80).collect();
     assert_eq!(too_wide, [format!("    $ {long}")]);
 }
+
+fn real_names() -> RealNames {
+    let node = |name: &str, pod: &str| naming::Identity {
+        name: name.to_owned(),
+        pod: Some(pod.to_owned()),
+        ..naming::Identity::default()
+    };
+    RealNames::new(&[node("m1", "10.0.0.1:1"), node("r1", "db")])
+}
+
+#[test]
+fn only_a_node_gets_a_real_name_whatever_the_words_around_it_are() {
+    let (zone, nodes) = ("r1", Sentence::nodes(["m1", "r1", "r2"]));
+    let sentence = sentence!(
+        "Zone {zone} has {}; look in {}.",
+        nodes,
+        Sentence::node("r1")
+    );
+    assert_eq!(
+        sentence.shown(&real_names()),
+        "Zone r1 has 10.0.0.1:1, db and r2; look in db."
+    );
+    let json = serde_json::to_string(&sentence).unwrap();
+    assert_eq!(json, "\"Zone r1 has m1, r1 and r2; look in r1.\"");
+    assert_eq!(serde_json::from_str::<Sentence>(&json).unwrap(), sentence);
+}
+
+#[test]
+fn a_node_does_not_get_its_address_twice() {
+    let shown =
+        |name, address: &str| Sentence::node_at(name, address.to_owned()).shown(&real_names());
+    assert_eq!(shown("m1", "10.0.0.1:1"), "10.0.0.1:1");
+    assert_eq!(shown("r1", "10.0.0.2:1"), "db (10.0.0.2:1)");
+}
+
+#[test]
+fn the_words_of_a_run_do_not_show_a_hidden_name() {
+    let quote = Sentence::quote("r1 stalls".to_owned(), "db stalls".to_owned());
+    let mut names = real_names();
+    assert_eq!(quote.shown(&names), "db stalls");
+    names.retain(|real| real != "db");
+    assert_eq!(quote.shown(&names), "r1 stalls");
+}

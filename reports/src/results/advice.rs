@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnostics::NextStep;
+use crate::diagnostics::{NextStep, RealNames, Sentence};
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -47,29 +47,18 @@ impl Advice {
         }
     }
 
-    /// Adds a note that is never left out.
-    #[doc(hidden)]
-    pub fn warn(&mut self, caution: String) {
-        self.notes.push(caution.clone());
-        self.cautions.push(caution);
-    }
-
     /// `file` is where its script is, if that was written.
     #[doc(hidden)]
     #[must_use]
     pub fn next_step(&self, file: Option<&Path>) -> NextStep {
-        let details = self
-            .notes
-            .iter()
-            .filter(|note| !self.cautions.contains(note));
-        NextStep {
-            when: None,
-            action: self.title.clone(),
-            cautions: self.cautions.clone(),
-            changes: self.changes.clone(),
-            commands: file.map(check_command).into_iter().collect(),
-            details: details.cloned().collect(),
-        }
+        let sentences = |texts: &[String]| texts.iter().map(Sentence::from).collect();
+        let instructions = Instructions {
+            notes: sentences(&self.notes),
+            cautions: sentences(&self.cautions),
+            changes: sentences(&self.changes),
+            ..Instructions::new(&self.title)
+        };
+        instructions.next_step(file)
     }
 
     /// For the terminal. `label` comes before the title, and has no indentation of its own.
@@ -94,6 +83,80 @@ impl Advice {
             "{}\n\n{code}",
             crate::text::escape::markdown(words.trim_end())
         )
+    }
+}
+
+/// An [`Advice`] whose nodes can still get their real names. It has the same fields, and the same form in JSON.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Instructions {
+    pub title: Sentence,
+    pub notes: Vec<Sentence>,
+    /// These lines and the script have their real names already.
+    pub commands: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub cautions: Vec<Sentence>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<Sentence>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub script: Option<String>,
+}
+
+impl Instructions {
+    #[must_use]
+    pub fn new(title: impl Into<Sentence>) -> Self {
+        Self {
+            title: title.into(),
+            ..Self::default()
+        }
+    }
+
+    /// Adds a note that is never left out.
+    pub fn warn(&mut self, caution: Sentence) {
+        self.notes.push(caution.clone());
+        self.cautions.push(caution);
+    }
+
+    /// `file` is where its script is, if that was written.
+    #[must_use]
+    pub fn next_step(&self, file: Option<&Path>) -> NextStep {
+        let details = self
+            .notes
+            .iter()
+            .filter(|note| !self.cautions.contains(note));
+        NextStep {
+            when: None,
+            action: self.title.clone(),
+            cautions: self.cautions.clone(),
+            changes: self.changes.clone(),
+            commands: file.map(check_command).into_iter().collect(),
+            details: details.cloned().collect(),
+        }
+    }
+
+    pub fn sentences_mut(&mut self) -> impl Iterator<Item = &mut Sentence> {
+        let lists = [&mut self.notes, &mut self.cautions, &mut self.changes];
+        lists.into_iter().flatten().chain([&mut self.title])
+    }
+
+    #[must_use]
+    pub fn shown(&self, names: &RealNames) -> Advice {
+        let shown = |all: &[Sentence]| all.iter().map(|text| text.shown(names)).collect();
+        Advice {
+            title: self.title.shown(names),
+            notes: shown(&self.notes),
+            commands: self.commands.clone(),
+            cautions: shown(&self.cautions),
+            changes: shown(&self.changes),
+            script: self.script.clone(),
+        }
+    }
+
+    /// With the names of the drill.
+    #[must_use]
+    pub fn in_drill(&self) -> Advice {
+        self.shown(&RealNames::default())
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::import::ZoneRule;
 use redrill::internal::rehearsal::Survival;
-use redrill::reports::diagnostics::{Answer, Block, Screen, Section, Severity, codes};
+use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section, Severity, codes};
 use redrill::sim::RunError;
 use redrill::sim::words::list;
 use redrill::{Drill, RealServers, RunDrillError};
@@ -110,10 +110,19 @@ fn json(checked: &Result<Option<Checked>, Exit>) -> Value {
     let found = checked.as_ref().ok().and_then(Option::as_ref);
     json!({
         "can_run": checked.is_ok(),
-        "diagnostics": found.map(|found| found.screen.answer.diagnostics()),
+        "diagnostics": found.map(|found| with_real_names(&found.screen.answer)),
         "failures": found.map(|found| &found.failures).filter(|tried| !tried.is_empty()),
         "messages": output::take_messages(),
     })
+}
+
+/// Unlike the JSON of other commands, that of a check has the names that people read.
+fn with_real_names(answer: &Answer) -> Vec<Diagnostic> {
+    let mut all = answer.diagnostics().to_vec();
+    for sentence in all.iter_mut().flat_map(Diagnostic::sentences_mut) {
+        *sentence = sentence.shown(&answer.names).into();
+    }
+    all
 }
 
 /// A list of nodes.
@@ -231,7 +240,7 @@ fn screen(drill: &Drill, survival: Survival, imported: Option<&Imported>) -> Scr
             "The input has unknown values. The runs assume that {}.",
             list(&assumptions)
         );
-        table.blocks.push(Block::Sentences(note));
+        table.blocks.push(Block::sentences(note));
     }
     let description = Section::new(
         "",
@@ -240,8 +249,7 @@ fn screen(drill: &Drill, survival: Survival, imported: Option<&Imported>) -> Scr
     if imported.is_none() {
         screen.sections = vec![description, table];
     } else if screen.answer.with_severity(Severity::Down).next().is_some() {
-        screen.answer.basis =
-            "`redrill incident` also reads logs, INFO and running nodes.".to_owned();
+        screen.answer.basis = "`redrill incident` also reads logs, INFO and running nodes.".into();
         screen.details = vec![description, table];
     } else {
         screen.sections = vec![table];

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use redrill::hunt::HuntReport;
 use redrill::reports::charts::Charted;
-use redrill::reports::diagnostics::RealNames;
 use redrill::reports::saved as results;
 use redrill::reports::search::{Breaks, SearchData, Trials};
 use redrill::reports::summary::{DrillOutcome, command_line};
@@ -119,7 +118,7 @@ fn report(arguments: &MergeArguments, result: Charted<'_>, runs: &Trials) -> Exi
         format: arguments.format,
         details: arguments.details,
         command: command(arguments),
-        real_names: RealNames::default(),
+        tuner: None,
     };
     trials::report(result, &view).max(end(Ok(()), runs.missing_parts()))
 }

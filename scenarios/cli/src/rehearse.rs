@@ -11,14 +11,13 @@ use redrill::internal::join;
 use redrill::internal::rehearsal::{
     Finished, Options, PLAN_SCRIPT, SCRIPT_STEM, date_text, is_about_cluster, parse_limits,
 };
-use redrill::reports::diagnostics::WrittenFile;
+use redrill::reports::diagnostics::{Sentence, WrittenFile, sentence};
 use redrill::reports::html::rehearsal_report;
 use redrill::reports::rehearsal::Rehearsal;
 use redrill::reports::rehearsal::limits::Limit;
 use redrill::reports::summary::command_line;
 use redrill::sim::scenario::Measure;
 use redrill::sim::scenario::passwords::shown_override;
-use redrill::sim::words::list;
 
 use super::import::{Import, SourceArguments};
 use super::servers::ServerArguments;
@@ -218,7 +217,7 @@ fn limits_outage_or_loss(drill: &Drill) -> bool {
 }
 
 /// An override of `[config]` does not reach the nodes that have a value of their own.
-fn what_if(cluster: &Drill, change: &str) -> String {
+fn what_if(cluster: &Drill, change: &str) -> Sentence {
     let scenario = cluster.scenario();
     let name = change
         .split('=')
@@ -230,12 +229,12 @@ fn what_if(cluster: &Drill, change: &str) -> String {
     });
     let names = Vec::from_iter(nodes.map(|it| &it.name));
     match names.first() {
-        Some(first) => format!(
+        Some(first) => sentence!(
             "{} (except on {}: see [config.{first}])",
             shown_override(change),
-            list(&names)
+            Sentence::nodes(&names)
         ),
-        None => shown_override(change),
+        None => shown_override(change).into(),
     }
 }
 

@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::reports::charts::{Charted, ReferencePoint};
-use redrill::reports::diagnostics::RealNames;
 use redrill::reports::summary::{DrillOutcome, command_line};
 use redrill::reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
@@ -227,7 +226,7 @@ fn search(
         format: arguments.format,
         details: arguments.details,
         command: command(arguments),
-        real_names: RealNames::default(),
+        tuner: None,
     };
     Ok(trials::report(Charted::Search(&found), &view))
 }

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
-use redrill::internal::{Watch, file_name};
+use redrill::internal::{Tuner, Watch, file_name};
 use redrill::reports::brief::Brief;
 use redrill::reports::charts::Charted;
-use redrill::reports::diagnostics::RealNames;
 use redrill::reports::html::brief_report;
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::theme::Theme;
@@ -27,7 +26,8 @@ pub(crate) struct View<'a> {
     pub(crate) details: bool,
     /// It reproduces the result.
     pub(crate) command: String,
-    pub(crate) real_names: RealNames,
+    /// It knows the real names of the nodes. Saved results do not.
+    pub(crate) tuner: Option<&'a Tuner>,
 }
 
 /// The same command finds the same folder again, and so continues. `kind` is `search` or `tuning`.
@@ -69,7 +69,10 @@ pub(crate) fn report(result: Charted<'_>, view: &View<'_>) -> Exit {
     let (brief, file, json) = match result {
         Charted::Search(found) => (found.brief(), SEARCH_FILE, serde_json::to_value(found)),
         Charted::Tuning(tuned) => (
-            tuned.with_real_names(&view.real_names).brief(),
+            match view.tuner {
+                Some(tuner) => tuner.with_real_names(tuned).brief(),
+                None => tuned.brief(),
+            },
             TUNING_FILE,
             serde_json::to_value(tuned),
         ),

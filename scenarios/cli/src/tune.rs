@@ -143,7 +143,7 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
         format: arguments.format,
         details: arguments.details,
         command: command(arguments),
-        real_names: tuner.real_names().clone(),
+        tuner: Some(&tuner),
     };
     Ok(trials::report(Charted::Tuning(&tuned), &view))
 }

@@ -88,11 +88,11 @@ fn details(rehearsal: &Rehearsal) -> String {
     })
 }
 
-fn titles(rehearsal: &Rehearsal) -> Vec<&str> {
+fn titles(rehearsal: &Rehearsal) -> Vec<String> {
     rehearsal
         .changes()
         .iter()
-        .map(|it| it.title.as_str())
+        .map(|it| it.title.in_drill())
         .collect()
 }
 
@@ -111,6 +111,7 @@ fn a_cluster_that_needs_nothing_gets_no_change() {
         rehearsal
             .answer()
             .headline()
+            .in_drill()
             .contains("recovers by itself from all")
     );
 }
@@ -132,10 +133,16 @@ fn shards_on_one_host_each_are_spread_with_the_nodes_that_exist() {
     let answer = rehearsal.answer();
     let problems: Vec<_> = answer.problems().collect();
     assert_eq!(
-        answer.headline(),
+        answer.headline().in_drill(),
         "Each master shares a host with its only replica"
     );
-    assert!(problems.len() == 1 && problems[0].next_steps[0].action.starts_with(&change.title));
+    assert!(
+        problems.len() == 1
+            && problems[0].next_steps[0]
+                .action
+                .in_drill()
+                .starts_with(&change.title.in_drill())
+    );
     let cost = &rehearsal.plan.as_ref().unwrap().cost;
     assert!(
         cost.contains("one shard at a time without a replica in sync"),
@@ -150,7 +157,7 @@ fn shards_on_one_host_each_are_spread_with_the_nodes_that_exist() {
     let host = failure(&rehearsal.failures, "host 10.0.0.2 fails");
     assert_eq!(
         (host.result.effect.stop, host.fix.as_ref()),
-        (Stop::UntilItReturns, Some(&change.title))
+        (Stop::UntilItReturns, Some(&change.title.in_drill()))
     );
     assert!(
         rehearsal
@@ -184,7 +191,12 @@ fn a_loss_is_a_whole_shard_without_files_and_an_hour_with_snapshots() {
             (loss, Loss::Nothing)
         );
         let words = loss.words().replace("a whole shard", "all keys of a shard");
-        assert!(rehearsal.diagnostics[0].paragraph().contains(&words));
+        assert!(
+            rehearsal.diagnostics[0]
+                .paragraph()
+                .in_drill()
+                .contains(&words)
+        );
         let commands = rehearsal.changes()[0].commands.join("\n");
         let order = [
             "aof_is_written\" \\\n    send CONFIG SET appendonly yes",
@@ -203,7 +215,8 @@ fn a_dead_replica_comes_first_and_is_started_unless_it_is_gone() {
     };
     let down = with("down");
     assert!(
-        down.answer().headline() == "Replica r1 is down, and no other replica can take over for m1"
+        down.answer().headline().in_drill()
+            == "Replica r1 is down, and no other replica can take over for m1"
     );
     assert_eq!(
         failure(&down.failures, "master m1 is killed")
@@ -269,7 +282,7 @@ fn with_two_zones_nothing_helps_and_the_way_out_is_a_takeover() {
     };
     let commands = way_out.advice.commands.concat();
     assert!(
-        way_out.when.starts_with("zone a fails")
+        way_out.when.in_drill().starts_with("zone a fails")
             && commands.contains("TAKEOVER")
             && !commands.contains("FORCE")
     );
@@ -553,7 +566,7 @@ fn a_zone_with_a_whole_shard_and_the_majority_has_a_way_out_of_two_steps() {
     let way_out = rehearsal
         .on_the_day
         .iter()
-        .find(|it| it.when.starts_with("host 10.0.0.1 fails"));
+        .find(|it| it.when.in_drill().starts_with("host 10.0.0.1 fails"));
     assert_eq!(
         way_out.unwrap().advice.title,
         "Promote r1. Give the slots of m2 to m3, without their keys"
@@ -575,5 +588,9 @@ fn no_placement_is_planned_while_it_is_open_which_replica_takes_over() {
             .contains("owner_runs 0"),
         "{commands}"
     );
-    assert!(rehearsal.plan.unwrap().rejected[0].contains("which replica takes over for m1"));
+    assert!(
+        rehearsal.plan.unwrap().rejected[0]
+            .in_drill()
+            .contains("which replica takes over for m1")
+    );
 }

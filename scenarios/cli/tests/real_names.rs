@@ -4,7 +4,6 @@ use std::fs;
 use std::path::Path;
 
 use redrill::reports::diagnostics::naming::{Identity, is_name_of_role, name_all};
-use redrill::reports::diagnostics::{Diagnostic, NextStep, RealNames, Severity, codes};
 
 use crate::support::{assert_passes_shellcheck, redrill};
 
@@ -231,36 +230,6 @@ fn node(name: &str, host: Option<&str>, address: &str) -> Identity {
         address: address.parse().ok(),
         ..Identity::default()
     }
-}
-
-#[test]
-fn only_nodes_in_prose_are_replaced() {
-    let names = RealNames::new(&[
-        node("m1", None, "10.0.0.1:1"),
-        node("r1", Some("db"), "10.0.0.2:1"),
-    ]);
-    assert_eq!(
-        names.prose("m1 (10.0.0.1:1) has r1's keys (r1, m1)."),
-        "10.0.0.1:1 has db's keys (db, 10.0.0.1:1)."
-    );
-    for text in [
-        "m1.log [m1:3] out/r1 config.m1.save IP_OF_m1 m10 r1a \"r1\"",
-        "--host a=m1,r1 and `redrill incident r1 --details`",
-        "If zone r1 fails, or hosts a, m1 and r1, see CONFIG GET in r1.",
-    ] {
-        assert_eq!(names.prose(text), text);
-    }
-    let with = |change: &str| {
-        let step = NextStep {
-            changes: vec![change.to_owned()],
-            ..NextStep::default().command("cat r1")
-        };
-        [Diagnostic::new(Severity::Down, codes::MASTER_DOWN, "Down").next(step)]
-    };
-    assert_eq!(
-        names.diagnostics(&with("r1> SET m1 <id of r1> r1")),
-        with("db> SET m1 <id of db> r1")
-    );
 }
 
 #[test]

@@ -561,7 +561,7 @@ impl Drill {
         };
         let repair = patient.repair(&Trial::run(self.scenario(), seed).ok()?)?;
         Some((
-            patient.advice(&repair.change, &repair.trial),
+            patient.advice(&repair.change, &repair.trial).in_drill(),
             repair.trial.summary,
         ))
     }

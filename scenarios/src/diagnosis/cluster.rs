@@ -1,6 +1,7 @@
 //! What a drill and an import both say about a cluster, so that a rule needs to be written only once for the two.
 
 use indexmap::IndexMap;
+use redrill_reports::diagnostics::Sentence;
 use redrill_sim::judge::cluster_state::State;
 
 use super::phrases::some_of;
@@ -93,9 +94,9 @@ impl<'a> Cluster<'a> {
     }
 
     /// For a title.
-    pub(crate) fn some_of(&self, nodes: &[usize]) -> String {
+    pub(crate) fn some_of(&self, nodes: &[usize]) -> Sentence {
         if nodes.len() == self.names.len() {
-            "all nodes".to_owned()
+            "all nodes".into()
         } else {
             some_of(&self.names_of(nodes))
         }

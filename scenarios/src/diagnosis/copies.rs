@@ -1,6 +1,6 @@
 //! The table of the copies of each shard that is down.
 
-use redrill_reports::diagnostics::CopyRow;
+use redrill_reports::diagnostics::{CopyRow, Sentence};
 use redrill_reports::text::grouped;
 
 use crate::import::facts::copies::{Content, Hindrance, Seen, Shard, ShardCopy};
@@ -14,8 +14,8 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
     for shard in imported.lost_shards() {
         let kept = shard.kept().and_then(|kept| Some(kept.copy?.node));
         rows.extend(shard.copies.iter().map(|copy| CopyRow {
-            shard: imported.any_name(shard.master).to_owned(),
-            node: imported.any_name(copy.node).to_owned(),
+            shard: Sentence::node(imported.any_name(shard.master)),
+            node: Sentence::node(imported.any_name(copy.node)),
             role: role(imported, copy).to_owned(),
             place: if copy.runs() { "memory" } else { "files" }.to_owned(),
             keys: copy.seen().and_then(|seen| seen.keys),

@@ -1,6 +1,6 @@
 //! What is wrong with the nodes of a cluster before any failure, with one diagnostic for each rule.
 
-use redrill_reports::diagnostics::{Code, Diagnostic};
+use redrill_reports::diagnostics::{Code, Diagnostic, Sentence, sentence};
 use redrill_sim::judge::cluster_state::Role;
 
 use super::cluster::Cluster;
@@ -13,7 +13,7 @@ use crate::layout::Layout;
 pub(crate) struct Damage<'a> {
     pub(crate) nodes: Vec<&'a str>,
     /// Without a full stop.
-    pub(crate) sentence: String,
+    pub(crate) sentence: Sentence,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,7 +59,7 @@ pub(crate) fn sentences(layout: &Layout) -> Vec<String> {
     let all = Kind::ALL
         .into_iter()
         .flat_map(|kind| (kind.rule().find)(&cluster));
-    all.map(|damage| damage.sentence + ".").collect()
+    all.map(|damage| damage.sentence.in_drill() + ".").collect()
 }
 
 /// They have no next step.
@@ -81,12 +81,14 @@ fn diagnostic(cluster: &Cluster<'_>, kind: Kind) -> Option<Diagnostic> {
         [] => return None,
         [only] => problem(rule.code, &only.sentence),
         several => {
-            let mut sentences = several.iter().map(|damage| format!("{}.", damage.sentence));
+            let mut sentences = several
+                .iter()
+                .map(|damage| sentence!("{}.", damage.sentence));
             // Each node that is down can leave another shard without a failover.
             let shown = if kind == Kind::Down { several.len() } else { 1 };
             problem(
                 rule.code,
-                format!("{} {}", some_of(&nodes), rule.of_several),
+                sentence!("{} {}", some_of(&nodes), rule.of_several),
             )
             .evidence(sentences.by_ref().take(shown))
             .details(sentences)
@@ -116,11 +118,11 @@ pub(crate) fn with_condition<'a>(
     each.collect()
 }
 
-fn sentence(cluster: &Cluster<'_>, node: usize, fact: &str) -> String {
+fn sentence(cluster: &Cluster<'_>, node: usize, fact: &str) -> Sentence {
     let (state, name) = (cluster.state, cluster.names[node]);
     let master = match state.members[node].role {
-        Role::Owner => return format!("Master {name} {fact}"),
-        Role::Idle => return format!("{name}, which has no slots, {fact}"),
+        Role::Owner => return sentence!("Master {} {fact}", Sentence::node(name)),
+        Role::Idle => return sentence!("{}, which has no slots, {fact}", Sentence::node(name)),
         Role::ReplicaOf(master) => master,
     };
     if cluster.troubles[node].lacks_shard {
@@ -128,11 +130,12 @@ fn sentence(cluster: &Cluster<'_>, node: usize, fact: &str) -> String {
     } else if !state.members[master].is_lost()
         && state.candidates(master).iter().all(|other| *other == node)
     {
-        format!(
-            "Replica {name} {fact}, and no other replica can take over for {}",
-            cluster.names[master]
+        sentence!(
+            "Replica {} {fact}, and no other replica can take over for {}",
+            Sentence::node(name),
+            Sentence::node(&cluster.names[master])
         )
     } else {
-        format!("Replica {name} {fact}")
+        sentence!("Replica {} {fact}", Sentence::node(name))
     }
 }

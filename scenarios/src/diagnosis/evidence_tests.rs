@@ -43,7 +43,7 @@ fn said(known: &RealCluster) -> String {
         .into_iter()
         .chain([warnings, troubles, unprotected].concat())
         .chain(checked.gap);
-    all.map(|found| found.paragraph())
+    all.map(|found| found.paragraph().in_drill())
         .chain(checked.sentence)
         .collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use indexmap::IndexSet;
-use redrill_reports::diagnostics::Diagnostic;
+use redrill_reports::diagnostics::{Diagnostic, Sentence, sentence};
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 
 use super::cluster::Cluster;
@@ -12,14 +12,14 @@ use crate::layout::Place;
 
 /// A failure with the harm that it does whatever the unknown facts are.
 pub(crate) struct Harm<'a> {
-    pub(crate) name: &'a str,
+    pub(crate) name: &'a Sentence,
     /// The nodes that are away while it lasts, and then those of each failure that is like it.
     pub(crate) absences: Vec<BTreeSet<usize>>,
     pub(crate) effect: Effect,
     /// What happened in its worst run.
-    pub(crate) explanation: Option<&'a str>,
-    pub(crate) stop_by_probe: Option<&'a str>,
-    pub(crate) unfinished: Option<&'a str>,
+    pub(crate) explanation: Option<Sentence>,
+    pub(crate) stop_by_probe: Option<Sentence>,
+    pub(crate) unfinished: Option<Sentence>,
     /// Whether it is planned work that clients notice.
     pub(crate) is_needless: bool,
 }
@@ -69,23 +69,26 @@ pub(crate) struct Blamed<'a> {
 }
 
 impl Blamed<'_> {
-    pub(crate) fn names(&self) -> String {
+    pub(crate) fn names(&self) -> Sentence {
         self.cluster.some_of(self.nodes)
     }
 
     /// What the first run that has such a text says.
-    pub(crate) fn of_runs(&self, text: for<'h> fn(&Harm<'h>) -> Option<&'h str>) -> Option<String> {
+    pub(crate) fn of_runs(
+        &self,
+        text: for<'h> fn(&'h Harm<'_>) -> Option<&'h Sentence>,
+    ) -> Option<Sentence> {
         self.harms.iter().find_map(|harm| {
-            Some(format!(
+            Some(sentence!(
                 "If {}: {}.",
                 harm.name,
-                text(harm)?.trim_end_matches('.')
+                text(harm)?.clone().without_full_stop()
             ))
         })
     }
 
     /// Such as `Host a has m1 and r1; b has m2 and r2.`
-    pub(crate) fn by_place(&self, level: Level) -> String {
+    pub(crate) fn by_place(&self, level: Level) -> Sentence {
         const MOST_PLACES: usize = 6;
 
         let places = self
@@ -100,18 +103,18 @@ impl Blamed<'_> {
                 .filter(|node| place.nodes.contains(node))
                 .collect();
             let names = some_of(&self.cluster.names_of(&nodes));
-            (!nodes.is_empty()).then(|| format!("{} has {names}", place.name))
+            (!nodes.is_empty()).then(|| sentence!("{} has {}", place.name, names))
         });
         let mut parts: Vec<_> = parts.collect();
         let more = parts.len().saturating_sub(MOST_PLACES);
         parts.truncate(MOST_PLACES);
-        parts.extend((more > 0).then(|| format!("and {more} more")));
+        parts.extend((more > 0).then(|| sentence!("and {more} more")));
         let kind = if level == Level::Host { "Host" } else { "Zone" };
-        format!("{kind} {}.", parts.join("; "))
+        sentence!("{kind} {}.", Sentence::join(parts, "; "))
     }
 }
 
-pub(crate) fn consequence(blame: &Blame<'_>) -> Option<String> {
+pub(crate) fn consequence(blame: &Blame<'_>) -> Option<Sentence> {
     let stop = worst(&blame.stops, |harm| harm.effect.stop).and_then(|(when, stop)| {
         let length = match stop {
             Stop::UntilItReturns => "until it is back".to_owned(),
@@ -119,7 +122,7 @@ pub(crate) fn consequence(blame: &Blame<'_>) -> Option<String> {
             Stop::Ends { worst_ms, .. } if worst_ms > 0.0 => format!("for {}", stop.words()),
             Stop::Ends { .. } | Stop::Unknown => return None,
         };
-        Some(format!("If {when}, writes stop {length}."))
+        Some(sentence!("If {}, writes stop {length}.", when))
     });
     let loss = worst(&blame.losses, |harm| harm.effect.loss).map(|(when, loss)| {
         let lost = if loss == Loss::Shard {
@@ -127,26 +130,26 @@ pub(crate) fn consequence(blame: &Blame<'_>) -> Option<String> {
         } else {
             loss.words()
         };
-        format!("If {when}, you lose {lost}.")
+        sentence!("If {}, you lose {lost}.", when)
     });
     let sentences: Vec<_> = loss.into_iter().chain(stop).collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+    (!sentences.is_empty()).then(|| Sentence::join(sentences, " "))
 }
 
 /// The greatest value, after the failures that have it.
 fn worst<T: PartialOrd + Copy>(
     harms: &[&Harm<'_>],
     of: impl Fn(&Harm<'_>) -> T,
-) -> Option<(String, T)> {
+) -> Option<(Sentence, T)> {
     let values = harms.iter().map(|harm| of(harm));
     let value = values.reduce(|one, next| if next > one { next } else { one })?;
     let having = harms.iter().filter(|harm| of(harm) == value);
     let names: IndexSet<_> = having.map(|harm| harm.name).collect();
-    let mut when = (*names.first()?).to_owned();
+    let mut when = (*names.first()?).clone();
     if let (2, Some(other)) = (names.len(), names.last()) {
-        when += &format!(", or {other}");
+        when += sentence!(", or {}", *other);
     } else if names.len() > 2 {
-        when += &format!(" (+{} more)", names.len() - 1);
+        when += format!(" (+{} more)", names.len() - 1);
     }
     Some((when, value))
 }

@@ -1,6 +1,6 @@
 //! Joins diagnostics that have one cause. An import and a rehearsal each notice a dead node, and people should read it once.
 
-use redrill_reports::diagnostics::{Code, Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Code, Diagnostic, Severity, codes, sentence};
 use tiny_sort::stable::sort_by_key;
 
 /// The outages of which silent nodes and broken links are a part.
@@ -41,7 +41,7 @@ pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
         }
         if let Some(same) = joined.iter_mut().find(is_same) {
             let sentences = same.consequence.take().into_iter().chain(next.consequence);
-            same.consequence = sentences.reduce(|first, second| format!("{first} {second}"));
+            same.consequence = sentences.reduce(|first, second| sentence!("{} {}", first, second));
         } else if let Some(cause) = joined.iter_mut().find(|cause| explains(cause, &next)) {
             add(next, cause);
         } else {
@@ -77,9 +77,9 @@ fn explains(cause: &Diagnostic, symptom: &Diagnostic) -> bool {
 /// The cause has the tried steps. But no command repairs a network, so only the symptom has that step.
 fn add(symptom: Diagnostic, cause: &mut Diagnostic) {
     if symptom.code == codes::NODE_SILENT {
-        cause.evidence.push(format!("{}.", symptom.title));
+        cause.evidence.push(sentence!("{}.", symptom.title));
     } else {
-        cause.details.push(format!("{}.", symptom.title));
+        cause.details.push(sentence!("{}.", symptom.title));
     }
     cause.details.extend(symptom.evidence);
     cause.evidence.extend(symptom.consequence);

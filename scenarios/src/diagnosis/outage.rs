@@ -1,7 +1,7 @@
 //! Joins the reasons for which a real cluster is down into one diagnostic, because their repairs have an order.
 
 use indexmap::IndexSet;
-use redrill_reports::diagnostics::{Code, Diagnostic};
+use redrill_reports::diagnostics::{Code, Diagnostic, Sentence, sentence};
 use redrill_sim::checkers::describe_slots;
 
 use super::cluster::Cluster;
@@ -19,7 +19,7 @@ pub(crate) struct Reason {
     /// The first reason gives the outage its code and title.
     pub(crate) head: Diagnostic,
     /// Without a full stop.
-    pub(crate) sentence: String,
+    pub(crate) sentence: Sentence,
     /// Empty if it certainly lasts.
     pub(crate) unless: Vec<Unless>,
     /// Whether the drill of the cluster is down for this reason too.
@@ -57,7 +57,7 @@ impl Unless {
 impl Reason {
     pub(crate) fn new(
         code: Code,
-        sentence: String,
+        sentence: Sentence,
         unless: impl IntoIterator<Item = Unless>,
     ) -> Self {
         Self {
@@ -109,7 +109,7 @@ pub(crate) fn paragraph(reasons: &[Reason]) -> Option<String> {
     text.extend(
         reasons
             .iter()
-            .map(|reason| format!(" {}.", reason.sentence)),
+            .map(|reason| format!(" {}.", reason.sentence.in_drill())),
     );
     (!reasons.is_empty()).then_some(text)
 }
@@ -128,7 +128,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         !is_empty && !named.condition.is_some_and(Condition::lacks_data)
     };
     let holders = imported.names(heirs().filter(has_data));
-    let keep = format!(
+    let keep = sentence!(
         "Do not restart or reset {}: that may delete the last copy of a shard.",
         some_of(&holders)
     );
@@ -139,7 +139,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         .head
         .clone()
         .nodes(imported.names(lost.clone()))
-        .evidence(others.iter().map(|other| format!("{}.", other.sentence)))
+        .evidence(others.iter().map(|other| sentence!("{}.", other.sentence)))
         .evidence(heirs().filter_map(|heir| master_down::why_unfit(imported, heir)))
         .evidence(listed.map(|master| shard(imported, master)))
         .evidence(master_down::other_shards(&imported.state))
@@ -162,17 +162,17 @@ fn running_replicas(imported: &Imported<'_>, master: usize) -> impl Iterator<Ite
 }
 
 /// Which real nodes and slots the names stand for.
-fn shard(imported: &Imported<'_>, node: usize) -> String {
+fn shard(imported: &Imported<'_>, node: usize) -> Sentence {
     let master = &imported.nodes[node];
     let slots = &master.node.slots;
     let is_presumed = slots.iter().any(|slot| imported.presumed.contains(slot));
     let has = if is_presumed { "probably had" } else { "has" };
-    let mut line = format!(
+    let mut line = sentence!(
         "{} {has} {}",
         master.with_address(),
         describe_slots(&slots.ranges())
     );
     let replicas = running_replicas(imported, node).map(|replica| &imported.nodes[replica]);
-    line.extend(replicas.map(|replica| format!("; replica {}", replica.with_address())));
+    line.extend(replicas.map(|replica| sentence!("; replica {}", replica.with_address())));
     line + "."
 }

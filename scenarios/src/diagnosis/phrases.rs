@@ -1,9 +1,8 @@
 //! What the diagnostics of several rules say alike.
 
 use redrill_node::NodeFlags;
-use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Severity};
+use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Sentence, Severity, sentence};
 use redrill_reports::summary::command_line;
-use redrill_sim::words::list;
 use tiny_sort::stable::sort_by_key;
 
 use crate::import::facts::real_cluster::RealCluster;
@@ -12,33 +11,37 @@ use crate::import::read::node_line;
 /// Of more nodes, the rest is counted.
 pub(crate) const MOST_NAMED: usize = 8;
 
-pub(crate) fn some_of(names: &[&str]) -> String {
-    first_few(names).unwrap_or_else(|| list(names))
+pub(crate) fn some_of(names: &[&str]) -> Sentence {
+    first_few(names).unwrap_or_else(|| Sentence::nodes(names))
 }
 
 /// The same for a table, without "and" before the last name.
-pub(crate) fn abridged(names: &[&str]) -> String {
-    first_few(names).unwrap_or_else(|| names.join(", "))
+pub(crate) fn abridged(names: &[&str]) -> Sentence {
+    first_few(names).unwrap_or_else(|| with_commas(names))
 }
 
-fn first_few(names: &[&str]) -> Option<String> {
+pub(crate) fn with_commas(names: &[&str]) -> Sentence {
+    Sentence::join(names.iter().map(Sentence::node), ", ")
+}
+
+fn first_few(names: &[&str]) -> Option<Sentence> {
     let more = names.len().saturating_sub(MOST_NAMED);
-    (more > 1).then(|| format!("{} and {more} more", names[..MOST_NAMED].join(", ")))
+    (more > 1).then(|| sentence!("{} and {more} more", with_commas(&names[..MOST_NAMED])))
 }
 
 pub(crate) fn ask_for_plan(remedy: &str) -> NextStep {
     NextStep::new(format!("{remedy}. `redrill rehearse` looks for a safe way"))
 }
 
-pub(crate) fn warning(code: Code, title: impl Into<String>) -> Diagnostic {
+pub(crate) fn warning(code: Code, title: impl Into<Sentence>) -> Diagnostic {
     Diagnostic::new(Severity::Warning, code, title)
 }
 
-pub(crate) fn problem(code: Code, title: impl Into<String>) -> Diagnostic {
+pub(crate) fn problem(code: Code, title: impl Into<Sentence>) -> Diagnostic {
     Diagnostic::new(Severity::Problem, code, title)
 }
 
-pub(crate) fn down(code: Code, title: impl Into<String>) -> Diagnostic {
+pub(crate) fn down(code: Code, title: impl Into<Sentence>) -> Diagnostic {
     Diagnostic::new(Severity::Down, code, title)
 }
 

@@ -1,6 +1,6 @@
 //! The replies to `INFO`, for the rules about nodes that refuse commands. These also work without a list of nodes.
 
-use redrill_reports::diagnostics::{Code, Diagnostic, Severity};
+use redrill_reports::diagnostics::{Code, Diagnostic, Severity, sentence};
 use redrill_sim::judge::cluster_state::{Refusal, Stop};
 
 use super::phrases::some_of;
@@ -61,7 +61,7 @@ impl Replies<'_> {
         } else {
             Severity::Problem
         };
-        let title = format!("{title} {}", some_of(&shown));
+        let title = sentence!("{title} {}", some_of(&shown));
         (!shown.is_empty()).then(|| Diagnostic::new(severity, code, title).nodes(names))
     }
 }

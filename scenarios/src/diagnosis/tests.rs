@@ -495,7 +495,7 @@ fn an_empty_master_is_a_suspect_only_if_it_has_started_later_than_its_replica() 
         let warnings = known.diagnose(&[]).unwrap().diagnosis.warnings;
         warnings
             .iter()
-            .any(|found| found.title.contains("m1 has restarted"))
+            .any(|found| found.title.in_drill().contains("m1 has restarted"))
     };
     assert!(is_suspect(6) && !is_suspect(899));
 }
@@ -518,7 +518,11 @@ fn the_operator_is_told_to_wait_only_while_a_failover_can_still_be_in_progress()
             .examine("made", &[])
             .unwrap()
             .outage(&Default::default());
-        outage.unwrap().paragraph().contains("wait for twice")
+        outage
+            .unwrap()
+            .paragraph()
+            .in_drill()
+            .contains("wait for twice")
     };
     assert!(is_told(84_000) && !is_told(10_000));
 }

@@ -5,13 +5,13 @@
 
 pub(crate) mod changed;
 pub(crate) mod logins;
-mod real_names;
+pub(crate) mod real_names;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 
-use redrill_reports::diagnostics::RealNames;
+use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::scenario::{NodeSpec, Scenario};
@@ -47,7 +47,7 @@ pub(crate) struct Layout {
 pub(crate) struct Place {
     /// `host` or `zone`.
     pub(crate) kind: &'static str,
-    pub(crate) name: String,
+    pub(crate) name: Sentence,
     pub(crate) nodes: BTreeSet<usize>,
 }
 
@@ -229,21 +229,21 @@ impl Layout {
     }
 
     /// Unless they name one, nodes with the same address share a host. One whose address is invented has a host of its own.
-    fn host(&self, node: usize) -> Option<String> {
+    fn host(&self, node: usize) -> Option<Sentence> {
         let spec = &self.nodes()[node];
         let has_own =
             self.troubles[node].lacks_address && (spec.ip.is_some() || !self.is_pod(node));
-        let own = has_own.then(|| format!("of {}", spec.name));
+        let own = has_own.then(|| sentence!("of {}", Sentence::node(&spec.name)));
         let named = self.scenario.deployment.host(node).map(|it| &it.name);
         (self.hosts.get(&spec.name).or(named))
-            .cloned()
+            .map(Sentence::from)
             .or(own)
-            .or_else(|| Some(spec.ip?.to_string()))
+            .or_else(|| Some(spec.ip?.to_string().into()))
     }
 
     pub(crate) fn places(&self) -> Vec<Place> {
         let zones = &self.scenario.cluster.zones;
-        let mut places: indexmap::IndexMap<(&'static str, String), BTreeSet<usize>> =
+        let mut places: indexmap::IndexMap<(&'static str, Sentence), BTreeSet<usize>> =
             indexmap::IndexMap::new();
         let mut by_address = self.all(|_| true);
         let named = |node| self.scenario.deployment.host(node).map(|it| &it.name);
@@ -260,7 +260,7 @@ impl Layout {
         }
         for (zone, name) in zones.iter().enumerate().filter(|_| zones.len() > 1) {
             places.insert(
-                ("zone", name.clone()),
+                ("zone", name.into()),
                 self.all(|it| self.nodes()[it].zone == zone)
                     .into_iter()
                     .collect(),

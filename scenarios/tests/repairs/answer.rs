@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use redrill::internal::{Examined, Scripts};
-use redrill::reports::diagnostics::{self, NextStep, Screen, View};
+use redrill::reports::diagnostics::{self, NextStep, Screen, Sentence, View};
 use redrill_node::NodeId;
 use toml::Table;
 
@@ -65,7 +65,7 @@ impl Answer {
         let outage = examined.outage(&Scripts::default());
         let copies = outage.iter().flat_map(|outage| &outage.copies);
         let in_files = copies.filter(|copy| copy.place == "files");
-        let in_files = in_files.map(|copy| copy.node.clone()).collect();
+        let in_files = in_files.map(|copy| copy.node.in_drill()).collect();
         let screen = Screen::new(diagnostics::Answer::new(Vec::from_iter(outage), "", ""));
         let Examined {
             drill,
@@ -211,8 +211,8 @@ fn as_shown(repair: &redrill::internal::Repair) -> Repair {
         ..repair.advice.next_step(None)
     };
     Repair {
-        when: repair.when.clone(),
-        words: step.sentence(),
+        when: repair.when.as_ref().map(Sentence::in_drill),
+        words: step.sentence().in_drill(),
         cautions: step.cautions.len(),
         script: repair.advice.script.clone().unwrap(),
     }

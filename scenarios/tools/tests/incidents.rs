@@ -4,7 +4,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use redrill_reports::diagnostics::Diagnostic;
 use redrill_tools::incident::{Incident, IncidentError, Incidents, Knowledge, codes};
 
 pub(crate) const KILLED: &str = "kill-redis-7.4";
@@ -46,7 +45,7 @@ pub(crate) fn said_about(log: &str) -> String {
 fn unknown(incident: &Incident) -> Vec<String> {
     let all = incident.diagnostics.iter();
     all.filter(|found| found.code == codes::NOT_IN_LOGS)
-        .map(Diagnostic::paragraph)
+        .map(|found| found.paragraph().in_drill())
         .collect()
 }
 

@@ -45,12 +45,12 @@ fn a_paused_master_gets_a_suspect_and_a_killed_one_does_not() {
     let [paused, killed] =
         [PAUSED, KILLED].map(|name| diagnostics(&read(&[folder(name)])).remove(0));
     assert_says(
-        &paused.title,
+        &paused.title.in_drill(),
         " s plus the node-timeout; suspect: its process",
     );
     assert_says(&paused.next_steps[0].commands[0], "SLOWLOG");
     assert_eq!(killed.code, codes::PROCESS_GONE);
-    assert!(!killed.paragraph().contains("did not die"));
+    assert!(!killed.paragraph().in_drill().contains("did not die"));
 }
 
 #[test]
@@ -62,12 +62,14 @@ fn the_suspect_depends_on_when_the_master_noticed_that_it_was_alone() {
         (90, "suspect: its process"),
     ] {
         assert_says(
-            &said(&format!("{second} M Cluster state changed: fail")).title,
+            &said(&format!("{second} M Cluster state changed: fail"))
+                .title
+                .in_drill(),
             suspect,
         );
     }
     let lost = "90 M Connection with replica 10.0.0.2:6379 lost.";
-    assert_says(&said(lost).paragraph(), "TAKEOVER");
+    assert_says(&said(lost).paragraph().in_drill(), "TAKEOVER");
     for reason in [
         "89 M Ready to accept connections",
         "85 M Ready to accept connections\n87 M Cluster state changed: ok",
@@ -89,7 +91,7 @@ fn a_replica_that_becomes_master_without_an_election_proves_no_lost_quorum() {
          9.1 M Cluster state changed: fail"))
     };
     assert_eq!(said("Routine").code, codes::CLUSTER_RESET);
-    assert!(!said("Routine").paragraph().contains("quorum"));
+    assert!(!said("Routine").paragraph().in_drill().contains("quorum"));
     assert_ne!(said("Failover election won").code, codes::CLUSTER_RESET);
 }
 
@@ -104,7 +106,7 @@ fn noauth_blames_masterauth_and_other_errors_do_not() {
              9 S Currently unable to failover: Disconnected from master for longer than allowed."
         ));
         assert_eq!(found.code, code);
-        assert_says(&found.cautions[0], "do not force a failover");
+        assert_says(&found.cautions[0].in_drill(), "do not force a failover");
     }
 }
 
@@ -133,6 +135,7 @@ fn only_short_stops_of_equal_length_make_a_lost_majority_the_suspect() {
             "1 {state} fail\n1.5 {state} ok\n99 {state} fail\n{end} {state} ok"
         ))
         .title
+        .in_drill()
     };
     assert_says(&title(99.5), "500 ms; suspect: it lost the majority");
     assert!(!title(99.8).contains("majority"));
@@ -240,9 +243,12 @@ fn a_replica_that_migrates_and_wins_has_the_keys_only_after_a_sync() {
         let log = format!(
             "1 S Routine\n10 S # Migrating to orphaned master ID2\n20 S {between}\n21 S # Failover election won"
         );
-        diagnostics(&of_nodes(&[&log]))
-            .iter()
-            .any(|found| found.paragraph().contains("only copy of its keys"))
+        diagnostics(&of_nodes(&[&log])).iter().any(|found| {
+            found
+                .paragraph()
+                .in_drill()
+                .contains("only copy of its keys")
+        })
     };
     assert!(warns("Routine"));
     assert!(!warns("MASTER <-> REPLICA sync: Finished with success"));

@@ -1,22 +1,22 @@
 //! The answer of a rehearsal, and the sentences that sum up its failures.
 
 use super::{Effect, Loss, Rehearsal, Runs, Stop};
-use crate::diagnostics::Answer;
+use crate::diagnostics::{Answer, Sentence, sentence};
 use crate::results::summary::DrillOutcome;
 use crate::text::counted;
 
 /// The failure with the greatest value, or the first of them.
 fn worst<'a, T: PartialOrd>(
-    all: &[(&'a str, Effect)],
+    all: &[(&'a Sentence, Effect)],
     of: impl Fn(Effect) -> T,
-) -> Option<(&'a str, Effect)> {
+) -> Option<(&'a Sentence, Effect)> {
     all.iter()
         .copied()
         .reduce(|one, other| if of(other.1) > of(one.1) { other } else { one })
 }
 
 /// What these failures do, in one sentence without its capital letter and its full stop.
-fn verdict(all: &[(&str, Effect)]) -> String {
+fn verdict(all: &[(&Sentence, Effect)]) -> String {
     let count = |is_meant: &dyn Fn(Effect) -> bool| all.iter().filter(|it| is_meant(it.1)).count();
     let (down, unknown) = (
         count(&|it| it.stop.stays_down()),
@@ -50,69 +50,78 @@ fn capitalized(words: &str) -> String {
 }
 
 /// The first thing that does not end. The cluster may serve all slots meanwhile, so no [`Effect`] has it.
-fn endless<'a>(mut rows: impl Iterator<Item = (&'a str, &'a Runs)>) -> Option<String> {
+fn endless<'a>(mut rows: impl Iterator<Item = (&'a Sentence, &'a Runs)>) -> Option<Sentence> {
     rows.find_map(|(name, runs)| {
-        Some(format!(
-            "If {name}, something does not end: {}.",
+        Some(sentence!(
+            "If {}, something does not end: {}.",
+            name,
             runs.unfinished.as_ref()?
         ))
     })
 }
 
-fn effects<'a>(rows: impl Iterator<Item = (&'a str, &'a Runs)>) -> Vec<(&'a str, Effect)> {
+fn effects<'a>(
+    rows: impl Iterator<Item = (&'a Sentence, &'a Runs)>,
+) -> Vec<(&'a Sentence, Effect)> {
     rows.map(|(name, runs)| (name, runs.effect)).collect()
 }
 
 impl Rehearsal {
     /// Each failure with its runs, without the plan.
-    pub(super) fn results(&self) -> impl Iterator<Item = (&str, &Runs)> {
+    pub(super) fn results(&self) -> impl Iterator<Item = (&Sentence, &Runs)> {
         self.failures
             .iter()
-            .map(|failure| (failure.name.as_str(), &failure.result))
+            .map(|failure| (&failure.name, &failure.result))
     }
 
     /// What the failures do if the unknown facts are as assumed, without a full stop.
-    pub(super) fn summary(&self) -> String {
+    pub(super) fn summary(&self) -> Sentence {
         let verdict = verdict(&effects(self.results()));
         // "Recovers by itself" could contradict it.
         if let Some((name, _)) = self.results().find(|(_, runs)| runs.broken.is_some()) {
-            format!("An invariant broke if {name}")
+            sentence!("An invariant broke if {}", name)
         } else if self.failures.is_empty() {
-            "No failure has been rehearsed".to_owned()
+            "No failure has been rehearsed".into()
         } else if self.is_interrupted {
-            format!("Interrupted. So far, {verdict}")
+            sentence!("Interrupted. So far, {verdict}")
         } else {
-            capitalized(&verdict)
+            capitalized(&verdict).into()
         }
     }
 
     /// What the failures do with the plan applied; `None` without a change.
     #[must_use]
-    pub fn promise(&self) -> Option<String> {
+    pub fn promise(&self) -> Option<Sentence> {
         let effects = effects(self.with_plan());
-        let endless = endless(self.with_plan()).map_or(String::new(), |it| format!(" {it}"));
+        let endless = endless(self.with_plan())
+            .map_or_else(Sentence::default, |endless| sentence!(" {}", endless));
         (!self.changes().is_empty())
-            .then(|| format!("With the plan, {}.{endless}", verdict(&effects)))
+            .then(|| sentence!("With the plan, {}.{}", verdict(&effects), endless))
     }
 
-    pub(crate) fn what_if_text(&self) -> Option<String> {
-        let changes = self.what_if.join(", ");
-        (!changes.is_empty()).then(|| format!("What if: {changes}. This is not the cluster as it is, and the plan does not make this change."))
+    pub(crate) fn what_if_text(&self) -> Option<Sentence> {
+        let changes = Sentence::join(&self.what_if, ", ");
+        (!changes.is_empty()).then(|| sentence!("What if: {}. This is not the cluster as it is, and the plan does not make this change.", changes))
     }
 
     #[must_use]
     pub fn answer(&self) -> Answer {
         let has_untried_cases = self.is_interrupted && !self.unknowns.is_empty();
         let otherwise = if self.open_facts().next().is_some() || has_untried_cases {
-            "Whether the usual failures do lasting harm depends on open questions".to_owned()
+            "Whether the usual failures do lasting harm depends on open questions".into()
         } else {
             self.summary()
         };
         let runs: usize = self.results().map(|(_, runs)| runs.runs).sum();
         let runs = counted(runs as u64, "run");
-        let mut basis = vec![format!("Simulated: {}; {runs}.", self.cluster)];
+        let mut basis = vec![sentence!("Simulated: {}; {runs}.", self.cluster)];
         basis.extend(self.what_if_text());
-        let mut answer = Answer::new(self.diagnostics.clone(), otherwise, basis.join(" "));
+        let mut answer = Answer::new(
+            self.diagnostics.clone(),
+            otherwise,
+            Sentence::join(basis, " "),
+        )
+        .with_names(&self.real_names);
         // These have an exit code.
         match self.outcome() {
             DrillOutcome::Pass => {}

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::{CAREFUL_RESTART, Effect, PLAIN_RESTART, Rehearsal, Rehearsed};
-use crate::diagnostics::{Block, Section, View};
+use crate::diagnostics::{Block, Section, Sentence, View};
 use crate::text::counted;
 
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -29,10 +29,10 @@ pub struct Compared {
 }
 
 /// The result of a failure, or of the like failure that ran in its place.
-fn find(rehearsal: &Rehearsal, name: &str) -> Option<Effect> {
+fn find(rehearsal: &Rehearsal, name: &Sentence) -> Option<Effect> {
     let with = |is_meant: &dyn Fn(&&Rehearsed) -> bool| rehearsal.failures.iter().find(is_meant);
     let found =
-        with(&|it| it.name == name).or_else(|| with(&|it| it.alike.iter().any(|it| it == name)));
+        with(&|it| it.name == *name).or_else(|| with(&|it| it.alike.iter().any(|it| it == name)));
     found.map(|it| it.result.effect)
 }
 
@@ -41,7 +41,7 @@ fn with_current_names(rehearsal: &Rehearsal) -> Rehearsal {
     let mut renamed = rehearsal.clone();
     for failure in &mut renamed.failures {
         if rehearsal.schema_version < 3 && failure.name == PLAIN_RESTART {
-            CAREFUL_RESTART.clone_into(&mut failure.name);
+            failure.name = CAREFUL_RESTART.into();
         }
     }
     renamed
@@ -61,12 +61,12 @@ impl Comparison {
         {
             let (first, second) = (find(one, name), find(other, name));
             let both = first.zip(second);
-            if failures.iter().all(|it| it.name != *name) {
+            if failures.iter().all(|it| it.name != name.in_drill()) {
                 let worse = both.map_or_else(Vec::new, |(first, second)| second.worse_than(first));
                 let better =
                     both.map_or_else(Vec::new, |(first, second)| second.better_than(first));
                 failures.push(Compared {
-                    name: name.clone(),
+                    name: name.in_drill(),
                     first,
                     second,
                     worse,
@@ -99,7 +99,8 @@ impl Comparison {
         Self {
             schema_version: 1,
             clusters: [one, other].map(|it| {
-                Vec::from_iter([&it.cluster].into_iter().chain(&it.what_if).cloned()).join(", ")
+                let what_if = it.what_if.iter().map(Sentence::in_drill);
+                Vec::from_iter([it.cluster.clone()].into_iter().chain(what_if)).join(", ")
             }),
             newly_wrong: only(other, one),
             no_longer_wrong: only(one, other),
@@ -136,7 +137,7 @@ impl Comparison {
         let [first, second] = &self.clusters;
         let head = [headline, format!("A: {first}"), format!("B: {second}")];
         let head = head.iter().chain(&self.notes);
-        let mut sections = vec![Section::new("", head.cloned().map(Block::Paragraph))];
+        let mut sections = vec![Section::new("", head.map(Block::paragraph))];
         for (title, items) in [
             ("Wrong in B, before any failure", &self.newly_wrong),
             ("No longer wrong", &self.no_longer_wrong),

@@ -13,7 +13,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Rehearsal};
-use crate::diagnostics::{Diagnostic, Severity, codes};
+use crate::diagnostics::{Diagnostic, Sentence, Severity, codes, sentence};
 use crate::results::expectations::ExpectationOutcome;
 use redrill_sim::words::list;
 
@@ -40,7 +40,7 @@ pub struct Judged {
     pub limit: Limit,
     pub outcome: ExpectationOutcome,
     /// The failures that miss it, each with its value. If none does, those for which it is unknown.
-    pub failures: Vec<String>,
+    pub failures: Vec<Sentence>,
     /// The questions whose answers would decide it, such as `whether the nodes save snapshots`.
     #[serde(default)]
     pub depends_on: Vec<String>,
@@ -115,7 +115,7 @@ impl Limit {
                 Limited::Outage => (stop.worst_ms(), stop.words()),
                 Limited::Loss => (loss.ms(), loss.words()),
             };
-            let named = format!("{} ({words})", failure.name);
+            let named = sentence!("{} ({words})", failure.name);
             match ms {
                 Some(ms) => missed.extend(self.is_missed_by(ms).then_some(named)),
                 None => unknown.push(named),
@@ -156,32 +156,36 @@ impl Judged {
             ),
         };
         Some(if self.depends_on.is_empty() {
-            diagnostic.evidence(self.failures.iter().map(|failure| format!("if {failure}")))
+            diagnostic.evidence(
+                self.failures
+                    .iter()
+                    .map(|failure| sentence!("if {}", failure)),
+            )
         } else {
             diagnostic.consequence(format!("It depends on {}.", list(&self.depends_on)))
         })
     }
 
     #[must_use]
-    pub fn words(&self) -> String {
+    pub fn words(&self) -> Sentence {
         let outcome = match self.outcome {
             ExpectationOutcome::Met => "met",
             ExpectationOutcome::NotEnoughData => "unknown",
             ExpectationOutcome::Missed => "MISSED",
         };
         if !self.depends_on.is_empty() {
-            return format!(
+            return sentence!(
                 "{outcome}: {}. It depends on {}",
                 self.limit.text,
                 list(&self.depends_on)
             );
         }
         match self.failures.is_empty() {
-            true => format!("{outcome}: {}", self.limit.text),
-            false => format!(
+            true => sentence!("{outcome}: {}", self.limit.text),
+            false => sentence!(
                 "{outcome}: {}, if {}",
                 self.limit.text,
-                self.failures.join(", ")
+                Sentence::join(&self.failures, ", ")
             ),
         }
     }

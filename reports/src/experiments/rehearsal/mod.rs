@@ -6,7 +6,6 @@ mod effect;
 pub mod limits;
 pub(crate) mod plan;
 mod prometheus;
-mod real_names;
 mod screen;
 mod table;
 #[cfg(test)]
@@ -17,8 +16,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnostics::{Diagnostic, RealNames};
-use crate::results::advice::Advice;
+use crate::diagnostics::{Diagnostic, RealNames, Sentence, sentence};
+use crate::results::advice::Instructions;
 use crate::results::summary::DrillOutcome;
 pub use effect::{Effect, Loss, Stop};
 use limits::Judged;
@@ -38,14 +37,14 @@ pub struct Rehearsal {
     /// Such as `6 nodes in 3 zones, redis-7.0, node-timeout 15 s`.
     pub cluster: String,
     /// What the result depends on, although the cluster's file does not say it.
-    pub assumed: Vec<String>,
+    pub assumed: Vec<Sentence>,
     /// The worst first. Results up to 0.6 have none.
     #[serde(default)]
     pub diagnostics: Vec<Diagnostic>,
     pub failures: Vec<Rehearsed>,
     /// The overrides of `--set`. With some, this is not the cluster as it is.
     #[serde(default)]
-    pub what_if: Vec<String>,
+    pub what_if: Vec<Sentence>,
     #[serde(default)]
     pub nodes: Vec<PlacedNode>,
     /// Where the sources disagree, such as `INFO` and a `redis.conf`, as sentences.
@@ -75,10 +74,10 @@ pub struct Rehearsal {
 /// One failure, with all its seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Rehearsed {
-    pub name: String,
+    pub name: Sentence,
     /// The failures that were not run, because they hit nodes with the same roles and settings.
     #[serde(default)]
-    pub alike: Vec<String>,
+    pub alike: Vec<Sentence>,
     #[serde(flatten)]
     pub result: Runs,
     /// The title of the change that helps with it.
@@ -95,7 +94,7 @@ pub struct Rehearsed {
     pub otherwise: Vec<Otherwise>,
     /// What is not simulated and can change this result, as sentences.
     #[serde(default)]
-    pub notes: Vec<String>,
+    pub notes: Vec<Sentence>,
 }
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -108,12 +107,12 @@ pub struct Runs {
     #[serde(flatten)]
     pub effect: Effect,
     /// A broken invariant.
-    pub broken: Option<String>,
+    pub broken: Option<Sentence>,
     /// What Kubernetes was still at when a run ended, such as a drain that a budget blocks.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unfinished: Option<String>,
+    pub unfinished: Option<Sentence>,
     /// What happened in the worst seed.
-    pub explanation: Option<String>,
+    pub explanation: Option<Sentence>,
 }
 
 /// A failure that the cluster survived before, but not with the roles that remain after this one.
@@ -127,12 +126,12 @@ pub struct Afterwards {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Emergency {
     /// Such as `zone a fails`.
-    pub when: String,
+    pub when: Sentence,
     /// Where its script is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<PathBuf>,
     #[serde(flatten)]
-    pub advice: Advice,
+    pub advice: Instructions,
 }
 
 /// A node for the picture of the cluster.
@@ -140,7 +139,7 @@ pub struct Emergency {
 pub struct PlacedNode {
     pub name: String,
     pub zone: String,
-    pub host: Option<String>,
+    pub host: Option<Sentence>,
     /// `None` if it is not known, as that of a new node.
     pub address: Option<String>,
     /// Counted from 1 in the order of the slots. `None`: it belongs to no shard.
@@ -184,14 +183,14 @@ impl Rehearsal {
 
     /// The changes of the plan.
     #[must_use]
-    pub fn changes(&self) -> &[Advice] {
+    pub fn changes(&self) -> &[Instructions] {
         self.plan.as_ref().map_or(&[], |it| &it.changes)
     }
 
     /// The name and the result of each failure of the cluster with the plan applied.
-    pub(crate) fn with_plan(&self) -> impl Iterator<Item = (&str, &Runs)> {
+    pub(crate) fn with_plan(&self) -> impl Iterator<Item = (&Sentence, &Runs)> {
         let failures = self.plan.iter().flat_map(|it| &it.failures);
-        failures.map(|it| (it.name.as_str(), &it.result))
+        failures.map(|it| (&it.name, &it.result))
     }
 
     pub(crate) fn new_failures(&self) -> impl Iterator<Item = &Rehearsed> {
@@ -204,7 +203,7 @@ impl Rehearsal {
 
     /// What the plan makes worse, as sentences.
     #[must_use]
-    pub fn price(&self) -> Vec<String> {
+    pub fn price(&self) -> Vec<Sentence> {
         let known = self.failures.iter().filter_map(|it| {
             let after = it.with_plan.as_ref()?;
             let broken = after.broken.clone().filter(|_| it.result.broken.is_none());
@@ -214,6 +213,7 @@ impl Rehearsal {
                     .worse_than(it.result.effect)
                     .into_iter()
                     .chain(after.effect.has_worse_run_than(it.result.effect))
+                    .map(Sentence::from)
                     .chain(broken)
                     .chain(
                         after
@@ -223,10 +223,10 @@ impl Rehearsal {
                     ),
             );
             (!worse.is_empty()).then(|| {
-                format!(
+                sentence!(
                     "If {}, {}.",
                     it.name,
-                    worse.join("; ").trim_end_matches('.')
+                    Sentence::join(worse, "; ").without_full_stop()
                 )
             })
         });
@@ -235,7 +235,7 @@ impl Rehearsal {
             .filter(|it| it.result.effect.is_serious());
         let new = new.map(|it| {
             let Effect { stop, loss } = it.result.effect;
-            format!(
+            sentence!(
                 "If {}, writes stop: {}; lost: {}.",
                 it.name,
                 stop.words(),

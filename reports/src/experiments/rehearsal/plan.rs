@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Loss, PlacedNode, Rehearsal, Rehearsed, Stop};
-use crate::diagnostics::NextStep;
-use crate::results::advice::Advice;
+use crate::diagnostics::{NextStep, Sentence, sentence};
+use crate::results::advice::Instructions;
 use crate::results::expectations::ExpectationOutcome;
 use crate::text::{counted, rough_time, wrapped};
 
@@ -33,7 +33,7 @@ const USAGE: &str = "\
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Plan {
     /// In the order in which they are applied. There is none if nothing helps, or nothing is needed.
-    pub changes: Vec<Advice>,
+    pub changes: Vec<Instructions>,
     /// One for each change.
     #[serde(default)]
     pub risks: Vec<Risk>,
@@ -45,9 +45,9 @@ pub struct Plan {
     /// The promise: what a rehearsal of the new cluster shows. The nodes keep their names, whatever their roles are.
     pub failures: Vec<Rehearsed>,
     /// The names of those that only the new cluster has, such as that of a new host.
-    pub new_failures: Vec<String>,
+    pub new_failures: Vec<Sentence>,
     /// The changes that were tried and are not in the plan, each with the reason.
-    pub rejected: Vec<String>,
+    pub rejected: Vec<Sentence>,
     /// The changes that are the next step of no diagnostic.
     #[serde(skip)]
     pub further_steps: Vec<NextStep>,
@@ -73,7 +73,7 @@ pub struct Risk {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Window {
     /// Such as `m1 crashes`.
-    pub fault: String,
+    pub fault: Sentence,
     /// Its number in `plan.sh`.
     pub after_step: String,
     #[serde(flatten)]
@@ -86,14 +86,14 @@ pub struct Window {
 impl Risk {
     /// A caution if a fault during the change has lost data that it would not have lost before.
     #[must_use]
-    pub fn to_data(&self) -> Option<String> {
+    pub fn to_data(&self) -> Option<Sentence> {
         let mut windows = self.windows.iter();
         let window = windows.find(|window| window.effect.loss > window.without_plan.loss)?;
-        Some(format!("During the change, {}.", window.clause()))
+        Some(sentence!("During the change, {}.", window.clause()))
     }
 
     #[must_use]
-    pub fn sentences(&self) -> String {
+    pub fn sentences(&self) -> Sentence {
         let tried = if self.tried == self.faults {
             format!(
                 "all {} between its steps",
@@ -111,20 +111,20 @@ impl Risk {
             } else {
                 "none seen"
             };
-            return format!("Risk: {risk}. redrill tried {tried}.");
+            return sentence!("Risk: {risk}. redrill tried {tried}.");
         }
         let windows: Vec<_> = self.windows.iter().map(Window::clause).collect();
-        format!(
+        sentence!(
             "Risk during the change ({} in the simulation): {}. redrill tried {tried}, and {} did more harm than before the plan.",
             rough_time(self.lasts_ms),
-            windows.join("; "),
+            Sentence::join(windows, "; "),
             self.harmful
         )
     }
 }
 
 impl Window {
-    fn clause(&self) -> String {
+    fn clause(&self) -> Sentence {
         let stop = match self.effect.stop {
             Stop::Ends { worst_ms, .. } => format!("for {}", rough_time(worst_ms)),
             Stop::Unknown => "for an unknown time".to_owned(),
@@ -138,9 +138,10 @@ impl Window {
                 format!(", and you lose {}", loss.words())
             }
         };
-        format!(
+        sentence!(
             "if {} after step {}, writes stop {stop}{loss}",
-            self.fault, self.after_step
+            self.fault,
+            self.after_step
         )
     }
 }
@@ -160,13 +161,13 @@ impl Rehearsal {
         let mut head = script_comment(&format!("The plan for {}.", self.cluster));
         head.extend(
             self.what_if_text()
-                .map(|text| script_comment(&self.real_names.prose(&text))),
+                .map(|text| script_comment(&text.shown(&self.real_names))),
         );
         Some(format!("#!/bin/sh\n{head}{USAGE}\n{body}"))
     }
 
     /// What the limits mean for the plan, as sentences.
-    pub(crate) fn limits_of_plan(&self, plan: &Plan) -> Vec<String> {
+    pub(crate) fn limits_of_plan(&self, plan: &Plan) -> Vec<Sentence> {
         let after = Self {
             failures: plan.failures.clone(),
             ..Self::default()
@@ -177,14 +178,14 @@ impl Rehearsal {
             .map(|judged| judged.limit.clone().judge(&after));
         let missed = judged.filter(|judged| judged.outcome == ExpectationOutcome::Missed);
         let missed = missed.map(|judged| {
-            format!(
+            sentence!(
                 "The plan does not reach {}, if {}.",
                 judged.limit.text,
-                judged.failures.join(", ")
+                Sentence::join(&judged.failures, ", ")
             )
         });
         let scope = (!self.limits.is_empty())
-            .then(|| "redrill looked only for changes that serve your limits.".to_owned());
+            .then(|| "redrill looked only for changes that serve your limits.".into());
         scope.into_iter().chain(missed).collect()
     }
 }

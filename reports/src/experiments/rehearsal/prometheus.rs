@@ -78,13 +78,17 @@ impl Rehearsal {
                         .any(|case| ms(case.effect) != value);
                 (
                     if is_assumed { "assumed" } else { "now" },
-                    failure.name.as_str(),
+                    &failure.name,
                     &failure.result,
                 )
             });
             let planned = self.with_plan().map(|(name, runs)| ("planned", name, runs));
             Vec::from_iter(now.chain(planned).map(|(state, name, runs)| {
-                let labels = format!("{},{}", label("failure", name), label("state", state));
+                let labels = format!(
+                    "{},{}",
+                    label("failure", &name.in_drill()),
+                    label("state", state)
+                );
                 (labels, ms(runs.effect).map(|ms| ms.round() / 1000.0))
             }))
         };

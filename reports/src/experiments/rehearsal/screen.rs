@@ -3,17 +3,13 @@
 use super::plan::HOW_TO_APPLY;
 use super::table::{addresses, overview, table};
 use super::{Plan, Rehearsal};
-use crate::diagnostics::{Block, NextStep, Screen, Section, codes};
+use crate::diagnostics::{Block, NextStep, Screen, Section, Sentence, codes, sentence};
 use crate::results::expectations::ExpectationOutcome;
 
 impl Rehearsal {
     /// With `details`, the whole table and plan replace their short forms.
     #[must_use]
     pub fn screen(&self, details: bool) -> Screen {
-        self.with_real_names().select(details)
-    }
-
-    fn select(&self, details: bool) -> Screen {
         let mut screen = Screen::new(self.answer());
         if details {
             screen.details = self.whole();
@@ -25,7 +21,7 @@ impl Rehearsal {
             let limits = self.limits.iter();
             let met = limits.filter(|limit| limit.outcome == ExpectationOutcome::Met);
             screen.sections = vec![
-                Section::new("", overview(&self.failures)),
+                Section::new("", overview(&self.failures, &self.real_names)),
                 Section::of_sentences("Limits", met.map(|limit| limit.words())),
             ];
         }
@@ -41,17 +37,17 @@ impl Rehearsal {
         if plan.further_steps.len() == plan.changes.len() && self.condition().is_some() {
             let wait =
                 "plan.sh is for assumed settings. Answer the open questions before you run it.";
-            return Some(Section::new("", [Block::Paragraph(wait.to_owned())]));
+            return Some(Section::new("", [Block::paragraph(wait)]));
         }
         let mut blocks = vec![Block::Paragraph(promise)];
         let missed = self.limits_of_plan(plan);
         blocks.extend(missed.into_iter().map(Block::Sentences));
         let mut all = self.diagnostics.iter();
         let drift = all.find(|diagnostic| diagnostic.code == codes::ROLES_DRIFT);
-        blocks.extend(drift.map(|drift| Block::Sentences(format!("{}.", drift.title))));
+        blocks.extend(drift.map(|drift| Block::Sentences(sentence!("{}.", drift.title))));
         blocks.extend(plan.further_steps.iter().map(|step| {
             Block::Step(NextStep {
-                action: format!("Also: {}", step.action),
+                action: sentence!("Also: {}", step.action),
                 ..step.clone()
             })
         }));
@@ -59,16 +55,19 @@ impl Rehearsal {
     }
 
     fn whole(&self) -> Vec<Section> {
-        let summary = [format!("{}.", self.summary())];
-        let summary: Vec<_> = summary.into_iter().chain(self.condition()).collect();
-        let legend = self.real_names.legend().map(Block::Sentences);
-        let failures = table(&self.failures)
+        let summary = [sentence!("{}.", self.summary())];
+        let summary: Vec<_> = summary
+            .into_iter()
+            .chain(self.condition().map(Sentence::from))
+            .collect();
+        let legend = self.real_names.legend().map(Block::sentences);
+        let failures = table(&self.failures, &self.real_names)
             .into_iter()
             .chain(legend.or_else(|| addresses(self)));
         let causes = self.results().filter_map(|(name, runs)| {
             let explanation = runs.explanation.as_ref()?;
             let stays_down = runs.effect.stop.stays_down();
-            stays_down.then(|| format!("If {name}: {explanation}"))
+            stays_down.then(|| sentence!("If {}: {}", name, explanation))
         });
         let emergencies = self.on_the_day.iter().map(|emergency| {
             Block::Step(NextStep {
@@ -77,7 +76,7 @@ impl Rehearsal {
             })
         });
         let mut sections = vec![
-            Section::new(summary.join(" "), failures),
+            Section::new(Sentence::join(summary, " "), failures),
             Section::of_sentences("Why it stays down", causes),
             Section::of_sentences("Limits", self.limits.iter().map(|limit| limit.words())),
         ];
@@ -91,19 +90,19 @@ impl Rehearsal {
         let rejected = Section::of_sentences("Tried, and not recommended", plan.rejected.clone());
         let head = |first| [first].into_iter().chain(self.limits_of_plan(plan));
         let Some(promise) = self.promise() else {
-            let none = "redrill found no change that helps.".to_owned();
+            let none = "redrill found no change that helps.".into();
             return vec![Section::of_sentences("Plan", head(none)), rejected];
         };
         let changes = (1..).zip(&plan.changes).map(|(number, change)| {
             Block::Step(NextStep {
-                action: format!("{number}. {}", change.title),
+                action: sentence!("{number}. {}", change.title),
                 ..change.next_step(None)
             })
         });
-        let head = head(format!("{} {HOW_TO_APPLY}", plan.cost)).map(Block::Sentences);
+        let head = head(sentence!("{} {HOW_TO_APPLY}", plan.cost)).map(Block::Sentences);
         vec![
             Section::new("Plan", head.chain(changes)),
-            Section::new(promise, table(&plan.failures)),
+            Section::new(promise, table(&plan.failures, &self.real_names)),
             rejected,
         ]
     }

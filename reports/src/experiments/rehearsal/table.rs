@@ -3,7 +3,7 @@
 use std::mem::discriminant;
 
 use super::{Loss, PlacedNode, Rehearsal, Rehearsed};
-use crate::diagnostics::Block;
+use crate::diagnostics::{Block, RealNames, Sentence};
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -11,7 +11,7 @@ use crate::text::{TERMINAL_WIDTH, wrapped};
 const FEW_NODES: usize = 9;
 
 /// Of the failures with about the same result, only the first has a row.
-pub(super) fn overview(failures: &[Rehearsed]) -> Vec<Block> {
+pub(super) fn overview(failures: &[Rehearsed], names: &RealNames) -> Vec<Block> {
     let mut groups: Vec<(Rehearsed, usize)> = Vec::new();
     for failure in failures.iter().map(without_guessed_loss) {
         let effect = failure.result.effect;
@@ -31,7 +31,7 @@ pub(super) fn overview(failures: &[Rehearsed]) -> Vec<Block> {
             .extend((others > 0).then(|| format!(" (+{others} similar)")));
         row
     });
-    render(&rows.collect::<Vec<_>>(), Columns::Worst)
+    render(&rows.collect::<Vec<_>>(), Columns::Worst, names)
 }
 
 /// The short table announces no loss of data that only an assumed setting causes.
@@ -49,16 +49,16 @@ enum Columns {
     TypicalAndWorst,
 }
 
-pub(super) fn table(failures: &[Rehearsed]) -> Vec<Block> {
-    render(failures, Columns::TypicalAndWorst)
+pub(super) fn table(failures: &[Rehearsed], names: &RealNames) -> Vec<Block> {
+    render(failures, Columns::TypicalAndWorst, names)
 }
 
-fn render(failures: &[Rehearsed], columns: Columns) -> Vec<Block> {
+fn render(failures: &[Rehearsed], columns: Columns, names: &RealNames) -> Vec<Block> {
     let mut heads = vec![("if", Side::Left), ("writes stop", Side::Right)];
     heads.extend((columns == Columns::TypicalAndWorst).then_some(("at worst", Side::Right)));
     heads.push(("writes lost", Side::Left));
     let mut table = Table::new(&heads);
-    let mut notes: Vec<&String> = Vec::new();
+    let mut notes: Vec<&Sentence> = Vec::new();
     let first = usize::from(columns == Columns::Worst);
     let rows: Vec<_> = failures
         .iter()
@@ -71,7 +71,10 @@ fn render(failures: &[Rehearsed], columns: Columns) -> Vec<Block> {
     // Two spaces come before each column. A longer name continues in the next line, with two more.
     let name_columns = TERMINAL_WIDTH.saturating_sub(2 * heads.len() + 2 + widths.sum::<usize>());
     for (failure, mut cells) in failures.iter().zip(rows) {
-        for (number, part) in wrapped(&failure.name, name_columns).lines().enumerate() {
+        for (number, part) in wrapped(&failure.name.shown(names), name_columns)
+            .lines()
+            .enumerate()
+        {
             let indent = if number == 0 { "" } else { "  " };
             table.row(
                 [format!("{indent}{part}")]
@@ -82,7 +85,7 @@ fn render(failures: &[Rehearsed], columns: Columns) -> Vec<Block> {
         }
     }
     let mut blocks = vec![Block::Lines(table.render_within(TERMINAL_WIDTH, "  ", 1))];
-    blocks.extend(legend(failures).map(Block::Sentences));
+    blocks.extend(legend(failures).map(Block::sentences));
     blocks.extend((1..).zip(notes).map(|(number, note)| Block::Item {
         label: format!("[{number}]"),
         text: note.clone(),
@@ -106,7 +109,7 @@ fn legend(failures: &[Rehearsed]) -> Option<String> {
     (!meanings.is_empty()).then(|| meanings.join(" "))
 }
 
-fn cells<'a>(failure: &'a Rehearsed, notes: &mut Vec<&'a String>) -> [String; 3] {
+fn cells<'a>(failure: &'a Rehearsed, notes: &mut Vec<&'a Sentence>) -> [String; 3] {
     let effect = failure.result.effect;
     let others = || failure.otherwise.iter().map(|case| case.effect);
     let [typical, mut worst] = effect.stop.cells();
@@ -125,7 +128,7 @@ fn cells<'a>(failure: &'a Rehearsed, notes: &mut Vec<&'a String>) -> [String; 3]
 }
 
 /// Adds the notes of a failure to those of the table.
-fn footnote_marks<'a>(failure: &'a Rehearsed, notes: &mut Vec<&'a String>) -> String {
+fn footnote_marks<'a>(failure: &'a Rehearsed, notes: &mut Vec<&'a Sentence>) -> String {
     let mut marks = Vec::new();
     for note in &failure.notes {
         let index = notes
@@ -161,5 +164,5 @@ pub(super) fn addresses(rehearsal: &Rehearsal) -> Option<Block> {
         Some(format!("{} is {address}", node.name))
     });
     let known: Vec<_> = known.collect();
-    (!known.is_empty()).then(|| Block::Sentences(format!("{}.", known.join(", "))))
+    (!known.is_empty()).then(|| Block::sentences(format!("{}.", known.join(", "))))
 }

@@ -1,7 +1,7 @@
 use super::compare::Comparison;
 use super::limits::{Limit, Limited};
 use super::*;
-use crate::diagnostics::View;
+use crate::diagnostics::{Sentence, View};
 use crate::results::expectations::ExpectationOutcome;
 
 const fn ends(typical_ms: f64, worst_ms: f64) -> Stop {
@@ -14,7 +14,7 @@ const fn ends(typical_ms: f64, worst_ms: f64) -> Stop {
 /// A rehearsal of failures with these results. They are called `host 0 fails` and so on.
 pub(crate) fn rehearsal(effects: &[(Stop, Loss)]) -> Rehearsal {
     let failures = (0..).zip(effects).map(|(number, &(stop, loss))| Rehearsed {
-        name: format!("host {number} fails"),
+        name: format!("host {number} fails").into(),
         alike: Vec::new(),
         result: Runs {
             command: String::new(),
@@ -53,6 +53,7 @@ fn the_first_sentence_has_the_outages_and_the_greatest_loss() {
     );
     assert!(
         headline((FINE.0, HOUR))
+            .in_drill()
             .ends_with("failures, but it loses up to 1 h of writes in 1 failure")
     );
     assert_eq!(
@@ -65,7 +66,7 @@ fn the_first_sentence_has_the_outages_and_the_greatest_loss() {
 fn the_terminal_explains_only_a_failure_after_which_the_cluster_stays_down() {
     let explains = |effect| {
         let mut rehearsal = rehearsal(&[effect]);
-        rehearsal.failures[0].result.explanation = Some("No quorum.".to_owned());
+        rehearsal.failures[0].result.explanation = Some("No quorum.".into());
         rehearsal
             .screen(true)
             .text(View {
@@ -159,7 +160,7 @@ fn times_that_only_differ_by_their_seeds_are_neither_better_nor_worse() {
 #[test]
 fn metrics_have_no_sample_for_what_is_unknown_and_escape_names() {
     let mut made = rehearsal(&[(Stop::UntilItReturns, Loss::Unknown)]);
-    made.failures[0].name = "zone \"a\\\n".to_owned();
+    made.failures[0].name = "zone \"a\\\n".into();
     let metrics = made.prometheus(7);
     assert!(
         metrics.contains(r#"outage_seconds{failure="zone \"a\\ ",state="now"} +Inf"#),
@@ -188,7 +189,7 @@ fn a_plan_that_is_better_in_most_runs_still_names_a_worse_one() {
         let mut runs = row.result.clone();
         runs.effect.stop = after;
         row.with_plan = Some(runs);
-        rehearsal.price().concat()
+        Sentence::join(rehearsal.price(), "").in_drill()
     };
     assert!(price(ends(50.0, 31_000.0)).contains("at worst for 31.0 s instead of 22.0 s"));
     assert_eq!(price(ends(50.0, 23_000.0)), "");
@@ -197,6 +198,12 @@ fn a_plan_that_is_better_in_most_runs_still_names_a_worse_one() {
 #[test]
 fn no_recovery_is_promised_beside_a_broken_invariant() {
     let mut rehearsal = rehearsal(&[FINE]);
-    rehearsal.failures[0].result.broken = Some("not recovered".to_owned());
-    assert!(!rehearsal.answer().otherwise.contains("recovers by itself"));
+    rehearsal.failures[0].result.broken = Some("not recovered".into());
+    assert!(
+        !rehearsal
+            .answer()
+            .otherwise
+            .in_drill()
+            .contains("recovers by itself")
+    );
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
 use super::{Effect, Loss, Rehearsal, Rehearsed, Stop};
-use crate::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use crate::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_sim::words::list;
 
 /// Of the failures with the same other result, the rest is counted.
@@ -90,7 +90,7 @@ struct Group<'a> {
     /// Whether the cluster stays down, or loses more than a few writes, in only one of the two cases.
     is_decisive: bool,
     result: String,
-    failures: Vec<&'a str>,
+    failures: Vec<&'a Sentence>,
 }
 
 /// What a failure does in one of two cases that differ in so many `facts`.
@@ -258,11 +258,14 @@ impl UnknownFact {
 }
 
 impl Group<'_> {
-    fn sentence(&self) -> String {
+    fn sentence(&self) -> Sentence {
         let failures = match self.failures.len().saturating_sub(MOST_NAMED) {
-            0 | 1 => self.failures.join("; "),
-            more => format!("{}; {more} more", self.failures[..MOST_NAMED].join("; ")),
+            0 | 1 => Sentence::join(self.failures.iter().copied(), "; "),
+            more => sentence!(
+                "{}; {more} more",
+                Sentence::join(self.failures[..MOST_NAMED].iter().copied(), "; ")
+            ),
         };
-        format!("If {}, {} ({failures}).", self.when, self.result)
+        sentence!("If {}, {} ({}).", self.when, self.result, failures)
     }
 }

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;
 
 use super::trials::{Exception, Point, Trial, Trials};
-use crate::diagnostics::RealNames;
 use crate::results::measures::Value;
 use crate::results::summary::DrillOutcome;
 use crate::statistics::quantile;
@@ -249,32 +248,6 @@ impl TuningData {
 }
 
 impl Tuning {
-    /// For its sentences. JSON keeps the names of the drill.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_real_names(&self, names: &RealNames) -> Self {
-        let mut shown = self.clone();
-        names.rename(
-            shown
-                .data
-                .without_successor
-                .iter_mut()
-                .chain(&mut shown.data.on_one_host),
-        );
-        let points = shown
-            .data
-            .trials
-            .lines
-            .iter_mut()
-            .flat_map(|line| &mut line.points);
-        names.rename(
-            points
-                .flat_map(|point| &mut point.runs)
-                .flat_map(|run| &mut run.why),
-        );
-        shown
-    }
-
     /// Evaluates the runs.
     #[must_use]
     pub fn new(data: TuningData) -> Self {

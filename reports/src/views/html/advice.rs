@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 
+use crate::diagnostics::RealNames;
 use crate::results::advice::{Advice, HOW_TO_RUN};
 
 pub(super) fn advice(advice: &Advice) -> Markup {
@@ -19,7 +20,7 @@ pub(super) fn repair(repair: Option<&Advice>) -> Markup {
     html! {
         @if let Some(repair) = repair {
             h2 { "Repair" }
-            (super::diagnostics::step("Next:", &repair.next_step(None)))
+            (super::diagnostics::step("Next:", &repair.next_step(None), &RealNames::default()))
             details.advice open[repair.changes.is_empty()] {
                 summary { "The commands with their checks, for a shell" }
                 pre tabindex="0" { code { (repair.commands.join("\n")) } }

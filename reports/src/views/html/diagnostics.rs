@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::sections::{Column, table};
-use crate::diagnostics::{Answer, CopyRow, Diagnostic, NextStep, Severity};
+use crate::diagnostics::{Answer, CopyRow, Diagnostic, NextStep, RealNames, Sentence, Severity};
 use crate::text::table::Side;
 
 pub(super) fn headline(answer: &Answer) -> Markup {
@@ -12,8 +12,8 @@ pub(super) fn headline(answer: &Answer) -> Markup {
     super::lead::headline(
         answer.verdict,
         class,
-        answer.headline(),
-        &html! { (answer.basis) },
+        &answer.headline().shown(&answer.names),
+        &html! { (answer.basis.shown(&answer.names)) },
     )
 }
 
@@ -21,7 +21,7 @@ pub(super) fn headline(answer: &Answer) -> Markup {
 pub(super) fn problems(answer: &Answer) -> Markup {
     html! {
         @for found in answer.problems().chain(answer.with_severity(Severity::Warning)) {
-            (diagnostic(found, None))
+            (diagnostic(found, None, &answer.names))
         }
     }
 }
@@ -33,34 +33,34 @@ pub(super) fn questions(answer: &Answer) -> Markup {
     let inquiry = answer.best_inquiry().filter(|(_, count)| *count > 1);
     html! {
         @if !questions.is_empty() { h2 { "The input does not show" } }
-        @if let Some((shared, count)) = inquiry { (step(&format!("For {count} of these:"), shared)) }
-        @for question in questions { (diagnostic(question, inquiry.map(|(shared, _)| shared))) }
+        @if let Some((shared, count)) = inquiry { (step(&format!("For {count} of these:"), shared, &answer.names)) }
+        @for question in questions { (diagnostic(question, inquiry.map(|(shared, _)| shared), &answer.names)) }
         @if !notes.is_empty() { h2 { "Notes" } }
-        @for note in notes { (diagnostic(note, None)) }
+        @for note in notes { (diagnostic(note, None, &answer.names)) }
     }
 }
 
 /// The `shared` step is shown elsewhere.
-fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>) -> Markup {
+fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNames) -> Markup {
     let severity = diagnostic.severity;
     html! {
         article.diagnostic.alarm[severity.is_problem()] {
-            h3 { (diagnostic.title) " " span.note { (severity.word()) "[" (diagnostic.code) "]" } }
+            h3 { (diagnostic.title.shown(names)) " " span.note { (severity.word()) "[" (diagnostic.code) "]" } }
             @if !diagnostic.evidence.is_empty() {
-                ul { @for line in &diagnostic.evidence { li { (line) } } }
+                ul { @for line in &diagnostic.evidence { li { (line.shown(names)) } } }
             }
-            @if let Some(consequence) = &diagnostic.consequence { p { (consequence) } }
-            @if !diagnostic.copies.is_empty() { (copies(&diagnostic.copies)) }
-            (cautions(&diagnostic.cautions))
-            (details("More about this", &diagnostic.details))
+            @if let Some(consequence) = &diagnostic.consequence { p { (consequence.shown(names)) } }
+            @if !diagnostic.copies.is_empty() { (copies(&diagnostic.copies, names)) }
+            (cautions(&diagnostic.cautions, names))
+            (details("More about this", &diagnostic.details, names))
             @for next in diagnostic.next_steps.iter().filter(|next| Some(*next) != shared) {
-                (step("Next:", next))
+                (step("Next:", next, names))
             }
         }
     }
 }
 
-fn copies(rows: &[CopyRow]) -> Markup {
+fn copies(rows: &[CopyRow], names: &RealNames) -> Markup {
     let columns = CopyRow::COLUMNS.map(|(title, side)| match side {
         Side::Left => Column::Words(title),
         Side::Right => Column::Number(title),
@@ -68,7 +68,7 @@ fn copies(rows: &[CopyRow]) -> Markup {
     let rows = html! {
         @for row in rows {
             tr {
-                @for (cell, (_, side)) in row.cells().iter().zip(CopyRow::COLUMNS) {
+                @for (cell, (_, side)) in row.cells(names).iter().zip(CopyRow::COLUMNS) {
                     td.number[side == Side::Right] { (cell) }
                 }
             }
@@ -77,28 +77,28 @@ fn copies(rows: &[CopyRow]) -> Markup {
     table(&columns, &rows)
 }
 
-pub(super) fn step(label: &str, step: &NextStep) -> Markup {
+pub(super) fn step(label: &str, step: &NextStep, names: &RealNames) -> Markup {
     html! {
         div.next {
-            p { b { (label) } " " (step.sentence()) }
-            (cautions(&step.cautions))
+            p { b { (label) } " " (step.sentence().shown(names)) }
+            (cautions(&step.cautions, names))
             @if !step.changes.is_empty() {
-                ul { @for change in &step.changes { li { code { (change) } } } }
+                ul { @for change in &step.changes { li { code { (change.shown(names)) } } } }
             }
             @if !step.commands.is_empty() { pre tabindex="0" { code { (step.commands.join("\n")) } } }
-            (details("More about this step", &step.details))
+            (details("More about this step", &step.details, names))
         }
     }
 }
 
-fn cautions(cautions: &[String]) -> Markup {
-    html! { @for caution in cautions { p.caution { b { "Caution: " } (caution) } } }
+fn cautions(cautions: &[Sentence], names: &RealNames) -> Markup {
+    html! { @for caution in cautions { p.caution { b { "Caution: " } (caution.shown(names)) } } }
 }
 
-fn details(summary: &str, details: &[String]) -> Markup {
+fn details(summary: &str, details: &[Sentence], names: &RealNames) -> Markup {
     html! {
         @if !details.is_empty() {
-            details { summary { (summary) } @for sentences in details { p { (sentences) } } }
+            details { summary { (summary) } @for sentences in details { p { (sentences.shown(names)) } } }
         }
     }
 }

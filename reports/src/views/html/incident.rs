@@ -286,9 +286,8 @@ fn comparison(comparison: &Comparison) -> Markup {
 
 fn timeline(timeline: &Timeline, answer: &Answer) -> Markup {
     let is_marked = |lane: &Lane| {
-        answer
-            .problems()
-            .any(|problem| problem.nodes.contains(&lane.name))
+        let mut nodes = answer.problems().flat_map(|problem| &problem.nodes);
+        nodes.any(|node| node.shown(&answer.names) == lane.name)
     };
     let place = |bar: &Bar| {
         format!(

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use redrill::reports::diagnostics::{Block, Section};
+use redrill::reports::diagnostics::{Block, Section, Sentence};
 use redrill::reports::summary::Summary;
 
 use super::Page;
@@ -21,14 +21,14 @@ impl Page {
         }
         let file = folder.map(|folder| folder.join(REPAIR_SCRIPT));
         let mut step = repair.next_step(file.as_deref());
-        let notes = std::mem::take(&mut step.details).join(" ");
+        let notes = Sentence::join(std::mem::take(&mut step.details), " ");
         // The notes can say what the script needs, so its command comes after them.
         let commands = std::mem::take(&mut step.commands).into_iter();
         let mut blocks = vec![Block::Step(step)];
         blocks.extend((!notes.is_empty()).then_some(Block::Sentences(notes)));
         blocks.extend(commands.map(|line| Block::Lines(format!("    $ {line}\n"))));
         if file.is_none() {
-            blocks.push(Block::Sentences(format!(
+            blocks.push(Block::sentences(format!(
                 "Add --out DIR to get {REPAIR_SCRIPT}, and run that with --check first."
             )));
         }

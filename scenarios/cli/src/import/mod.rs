@@ -169,13 +169,14 @@ impl Import {
     pub(crate) fn screen(&self, folder: &Path) -> Screen {
         let diagnosis = &self.examined.diagnosis;
         let found = diagnostics(&self.examined, diagnosis.problems().collect(), folder);
-        let found = diagnosis.real_names.diagnostics(&found);
         let basis = if diagnosis.is_unlike_its_drill {
             "No drill can have this outage. Import the cluster again after its repair."
         } else {
             "No further failure was tried: `redrill rehearse` does that."
         };
-        let mut screen = Screen::new(Answer::new(found, "The cluster was read", basis));
+        let mut screen = Screen::new(
+            Answer::new(found, "The cluster was read", basis).with_names(&diagnosis.real_names),
+        );
         screen.details.extend(self.pods.clone());
         screen
     }
@@ -227,9 +228,7 @@ fn imported(
     let Diagnosis {
         outage, real_names, ..
     } = &diagnosed.diagnosis;
-    let headline = outage
-        .as_ref()
-        .map(|outage| real_names.prose(&outage.title));
+    let headline = outage.as_ref().map(|outage| outage.title.shown(real_names));
     let summary = cluster.kubernetes_summary();
     Ok(Import {
         examined: progress::try_repairs(diagnosed, name, headline),

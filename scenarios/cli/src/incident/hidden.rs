@@ -17,9 +17,13 @@ pub(super) fn hide(cluster: &RealCluster, diagnostics: &mut [Diagnostic]) {
         if diagnostic.code == codes::UNREAD_INPUT {
             diagnostic.consequence = None;
         }
-        for text in diagnostic.texts_mut() {
-            for host in &hosts {
-                *text = text.replace(host, ADDRESS);
+        for host in &hosts {
+            for sentence in diagnostic.sentences_mut() {
+                sentence.replace(host, ADDRESS);
+            }
+            let steps = diagnostic.next_steps.iter_mut();
+            for command in steps.flat_map(|step| &mut step.commands) {
+                *command = command.replace(host, ADDRESS);
             }
         }
     }

@@ -11,7 +11,6 @@ mod state;
 
 use std::path::PathBuf;
 
-use redrill::reports::diagnostics::Diagnostic;
 use redrill_tools::incident::IncidentError;
 
 use super::{Exit, Format};
@@ -100,7 +99,11 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
             let mut sentences = vec![format!(
                 "{error}. It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO."
             )];
-            sentences.extend(warnings.iter().map(Diagnostic::paragraph));
+            sentences.extend(
+                warnings
+                    .iter()
+                    .map(|warning| warning.paragraph().in_drill()),
+            );
             return Err(Exit::InvalidDrill.because(sentences.join(" ")));
         }
         Err(error) => return Err(Exit::InvalidDrill.because(error)),

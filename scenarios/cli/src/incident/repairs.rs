@@ -4,7 +4,7 @@
 
 use redrill::import::RealCluster;
 use redrill::internal::{Diagnosed, Scripts};
-use redrill::reports::diagnostics::{Block, Diagnostic, RealNames, Section};
+use redrill::reports::diagnostics::{Block, Diagnostic, Section};
 
 use super::result::Found;
 use super::{IncidentArguments, hidden, page};
@@ -17,7 +17,6 @@ const WITHOUT_SCRIPTS: &str = "For the scripts of the repairs, leave out --hide-
 pub(super) struct Untried<'a> {
     pub(super) cluster: &'a RealCluster,
     pub(super) diagnosed: Diagnosed<'a>,
-    pub(super) names: RealNames,
     /// So many steps of the outage come before the repairs. Those from the logs come after them.
     pub(super) earlier_steps: usize,
 }
@@ -41,7 +40,7 @@ impl Untried<'_> {
             let _lock = has_scripts.then(|| files::lock_folder(&folder));
             remedies = examined.remedies(&scripts::write_repairs(&examined, &folder));
         }
-        add_steps(self.names.diagnostics(&remedies), &mut found.diagnostics);
+        add_steps(remedies.clone(), &mut found.diagnostics);
         add_steps(remedies, &mut found.for_json);
     }
 
@@ -52,7 +51,7 @@ impl Untried<'_> {
         arguments: &IncidentArguments,
     ) -> Option<Section> {
         let is_unprinted = arguments.format != Format::Human;
-        let headline = is_unprinted.then(|| found.diagnostics[0].title.clone());
+        let headline = is_unprinted.then(|| found.diagnostics[0].title.shown(&found.names));
         let examined = progress::try_repairs(self.diagnosed, "incident", headline);
         let has_scripts = !examined.repairs.is_empty() || examined.inquiry.script().is_some();
         let mut outage;
@@ -66,19 +65,14 @@ impl Untried<'_> {
         }
         let place = self.earlier_steps..self.earlier_steps;
         let shown = &mut found.diagnostics[0].next_steps;
-        shown.splice(
-            place.clone(),
-            self.names.diagnostics(&outage).pop()?.next_steps,
-        );
+        shown.splice(place.clone(), outage[0].next_steps.clone());
         found.for_json[0]
             .next_steps
             .splice(place, outage[0].next_steps.clone());
         let mut section =
             Section::new("To end the outage:", shown.iter().cloned().map(Block::Next));
         if arguments.hide_addresses && has_scripts {
-            section
-                .blocks
-                .push(Block::Sentences(WITHOUT_SCRIPTS.to_owned()));
+            section.blocks.push(Block::sentences(WITHOUT_SCRIPTS));
         }
         Some(section)
     }

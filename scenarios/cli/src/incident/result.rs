@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill::internal::Logged;
 use redrill::reports::diagnostics::{
-    Answer, Diagnostic, Screen, Section, View, WrittenFile, codes,
+    Answer, Diagnostic, RealNames, Screen, Section, View, WrittenFile, codes,
 };
 use tiny_sort::stable::sort_by_key;
 
@@ -43,6 +43,8 @@ pub(super) struct Found {
     pub(super) incident: Option<Incident>,
     /// For the picture of the cluster.
     pub(super) nodes: Vec<PlacedNode>,
+    /// For the nodes of a list. Those of logs have their names already.
+    pub(super) names: RealNames,
     pub(super) prediction: Option<Prediction>,
     /// What is still true at the end of the logs.
     pub(super) logged: Vec<(NodeId, Logged)>,
@@ -65,7 +67,7 @@ struct Json<'a> {
 }
 
 impl Found {
-    pub(super) const fn new(otherwise: &'static str) -> Self {
+    pub(super) fn new(otherwise: &'static str) -> Self {
         Self {
             diagnostics: Vec::new(),
             for_json: Vec::new(),
@@ -80,6 +82,7 @@ impl Found {
             files: Vec::new(),
             incident: None,
             nodes: Vec::new(),
+            names: RealNames::default(),
             prediction: None,
             logged: Vec::new(),
             exit: Exit::Pass,
@@ -88,7 +91,8 @@ impl Found {
 }
 
 fn answer(found: &Found, diagnostics: Vec<Diagnostic>) -> Answer {
-    let mut answer = Answer::new(diagnostics, found.otherwise, found.basis.join(" "));
+    let mut answer =
+        Answer::new(diagnostics, found.otherwise, found.basis.join(" ")).with_names(&found.names);
     if found.is_unknown && answer.problems().next().is_none() {
         answer.verdict = "UNKNOWN";
     }

@@ -48,7 +48,7 @@ pub(super) fn outages(all: &[Outage], chosen: Option<usize>, has_details: bool) 
         };
         Block::Item {
             label: format!("{mark} {} {}  {lasted:>7} ", outage.day(), outage.time()),
-            text: short(outage),
+            text: short(outage).into(),
         }
     };
     Section::new(title, longest.into_iter().map(item))
@@ -102,6 +102,6 @@ fn item(statement: &Evidence) -> Block {
     text.extend((!places.is_empty()).then(|| format!(" [{follows}{places}]")));
     Block::Item {
         label: statement.time.clone().unwrap_or_else(|| "-".to_owned()),
-        text,
+        text: text.into(),
     }
 }

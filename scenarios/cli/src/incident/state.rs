@@ -2,8 +2,7 @@
 
 use redrill::import::RealCluster;
 use redrill::internal::{Diagnosis, LeftOut, Sorted, join};
-use redrill::reports::diagnostics::{Diagnostic, Severity};
-use redrill::reports::rehearsal::PlacedNode;
+use redrill::reports::diagnostics::{Diagnostic, Severity, sentence};
 use redrill::sim::words::list;
 use redrill_tools::incident::{ask_the_cluster, check_the_cluster, codes};
 
@@ -50,11 +49,11 @@ pub(super) fn add<'a>(
         names.retain(|name| found.names_in_logs.values().any(|hidden| hidden == name));
     } else {
         found.nodes = nodes;
-        PlacedNode::rename(&mut found.nodes, &names);
     }
     let earlier_steps = present.first().map_or(0, |first| first.next_steps.len());
     // Before any sentence of the logs is added, because `m1` is the name of a file there.
-    let mut shown = names.diagnostics(&present);
+    found.names = names;
+    let mut shown = present.clone();
     if whole.is_some() && is_after_logs(cluster, &present, found) {
         relate(&mut shown, &mut found.diagnostics);
         relate(&mut present, &mut found.for_json);
@@ -68,7 +67,6 @@ pub(super) fn add<'a>(
     Some(Untried {
         cluster,
         diagnosed: diagnosed?,
-        names,
         earlier_steps,
     })
 }
@@ -90,9 +88,12 @@ fn add_checked(whole: Option<&Diagnosis>, present: &mut Vec<Diagnostic>, found: 
         && let Some(Diagnosis { checked, .. }) = whole
     {
         found.basis.extend(checked.sentence.clone());
-        found
-            .basis
-            .extend(checked.gap.iter().map(|gap| format!("{}.", gap.title)));
+        found.basis.extend(
+            checked
+                .gap
+                .iter()
+                .map(|gap| format!("{}.", gap.title.in_drill())),
+        );
         present.extend(checked.gap.clone());
     }
 }
@@ -148,7 +149,7 @@ fn relate(present: &mut [Diagnostic], of_logs: &mut [Diagnostic]) {
             (Severity::Down, Some(outage)) => {
                 outage
                     .evidence
-                    .insert(0, format!("From the logs: {}.", past.title));
+                    .insert(0, sentence!("From the logs: {}.", past.title));
                 // They guess which copy is the best. With the table, the repair has its own cautions.
                 if outage.copies.is_empty() {
                     outage.cautions.append(&mut past.cautions);
@@ -160,7 +161,7 @@ fn relate(present: &mut [Diagnostic], of_logs: &mut [Diagnostic]) {
             }
             (Severity::Down, None) => past.severity = Severity::Outage,
             (Severity::Question, Some(_)) => {
-                past.title.insert_str(0, "The logs do not show ");
+                past.title = sentence!("The logs do not show {}", past.title);
                 past.severity = Severity::Note;
             }
             _ => {}

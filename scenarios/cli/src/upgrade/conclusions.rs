@@ -41,7 +41,7 @@ pub(super) fn of_rollouts(
         );
         problem
             .cautions
-            .extend((!masters_first.is_safe()).then(|| sentence(masters_first)));
+            .extend((!masters_first.is_safe()).then(|| sentence(masters_first).into()));
         let step = if !replicas_first.not_started.is_empty() && !masters_first.is_safe() {
             format!(
                 "Do not upgrade this cluster in place. Choose a version that reads the files of {}, or let a program copy \

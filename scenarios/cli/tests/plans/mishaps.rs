@@ -205,7 +205,7 @@ impl Mishap {
         let kills = rehearsal
             .failures
             .iter()
-            .filter(|failure| failure.name.ends_with("is killed"));
+            .filter(|failure| failure.name.in_drill().ends_with("is killed"));
         let mut effects = windows
             .map(|window| window.effect)
             .chain(kills.map(|failure| failure.result.effect));

@@ -299,9 +299,10 @@ fn assert_restart_keeps_promises(
     let restart = plan
         .failures
         .iter()
-        .find(|it| it.name.ends_with("restarts at once"))
+        .find(|it| it.name.in_drill().ends_with("restarts at once"))
         .unwrap();
-    let master = restart.name.split(' ').next().unwrap();
+    let name = restart.name.in_drill();
+    let master = name.split(' ').next().unwrap();
     operator.cause(&format!("crash = '{master}'\nrestart-after = '500ms'"));
     assert!(
         !out.contains("CONFIG SET appendonly yes")
@@ -322,7 +323,11 @@ fn promises_hold(rehearsal: &Rehearsal, real: &Rehearsal, both: &str) {
     let promised = &rehearsal.plan.as_ref().unwrap().failures;
     assert_eq!(promised.len(), real.failures.len(), "{both}");
     for (promised, real) in promised.iter().zip(&real.failures) {
-        let (name, mut allowed, real) = (&real.name, promised.result.effect, real.result.effect);
+        let (name, mut allowed, real) = (
+            real.name.in_drill(),
+            promised.result.effect,
+            real.result.effect,
+        );
         let has_elections = name.starts_with("host") || name.starts_with("zone");
         if let (Stop::Ends { worst_ms, .. }, true) = (&mut allowed.stop, has_elections) {
             *worst_ms += RETRY_MS;
@@ -341,7 +346,7 @@ fn no_shard_waits_for_a_replica_so_long_that_one_migrates() {
     let placement = rehearsal
         .changes()
         .iter()
-        .find(|change| !change.title.starts_with("Set "));
+        .find(|change| !change.title.in_drill().starts_with("Set "));
     let commands = &placement.unwrap().commands;
     let last_failover = commands.iter().rposition(|it| it.ends_with("FAILOVER"));
     let first_move = commands.iter().position(|it| it.contains("REPLICATE"));

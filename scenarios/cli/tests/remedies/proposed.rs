@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
 use redrill::internal::{Material, Scripts};
-use redrill::reports::diagnostics::Diagnostic;
+use redrill::reports::diagnostics::{Diagnostic, Sentence};
 
 use crate::support::redrill;
 
@@ -106,7 +106,7 @@ impl Nodes {
             assert!(step.cautions.len() <= 2, "{step:?}");
             [vec![step.sentence()], step.cautions, step.changes].concat()
         });
-        lines.map(|line| line + "\n").collect()
+        lines.map(|line| line.in_drill() + "\n").collect()
     }
 }
 
@@ -370,9 +370,8 @@ fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a
             .with_running(&address(1), &mut nodes);
         let troubles = cluster.diagnose(&[]).unwrap().diagnosis.troubles;
         assert_eq!(
-            troubles[0]
-                .cautions
-                .concat()
+            Sentence::join(&troubles[0].cautions, " ")
+                .in_drill()
                 .contains("Copy the files of r2"),
             is_warned,
             "{info}"

@@ -4,6 +4,7 @@
 //! undoes is in one act with the step that relies on it.
 
 use redrill_node::{NodeId, SlotRange};
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::pod_act::PodAct;
 use super::step::{Action, Fact, Step, Word, config, words, words_with};
@@ -94,7 +95,7 @@ pub(crate) enum Work {
     /// The same, and it loads either its append-only file or its snapshot. A drill starts it with its own settings.
     StartFrom { appendonly: bool },
     /// Copies the files of a node away, or makes sure that they are gone, as the sentence says. The node may be dead.
-    Save { sentence: String },
+    Save { sentence: Sentence },
     /// Finds the new address of a node that runs with all its files.
     Find,
     /// Removes what keeps a replica from its master.
@@ -104,7 +105,7 @@ pub(crate) enum Work {
     /// Gives these nodes a setting that runs for their next start too, as the sentence says.
     Keep {
         nodes: Vec<String>,
-        sentence: String,
+        sentence: Sentence,
     },
     /// Restarts a replica with another setting.
     RestartWith(Setting),
@@ -341,25 +342,33 @@ impl Work {
         }
     }
 
-    pub(crate) fn sentence(&self, node: &str, port: u16) -> String {
+    pub(crate) fn sentence(&self, node: &str, port: u16) -> Sentence {
+        let node = Sentence::node(node);
         match self {
-            Self::Start => format!("Start {node} as you always do, with its files."),
-            Self::StartFrom { appendonly: true } => format!(
-                "Start {node} with its files and with appendonly yes, so that it loads its append-only file."
+            Self::Start => sentence!("Start {} as you always do, with its files.", node),
+            Self::StartFrom { appendonly: true } => sentence!(
+                "Start {} with its files and with appendonly yes, so that it loads its append-only file.",
+                node
             ),
-            Self::StartFrom { appendonly: false } => format!(
-                "Start {node} with its files and with appendonly no, so that it loads its snapshot."
+            Self::StartFrom { appendonly: false } => sentence!(
+                "Start {} with its files and with appendonly no, so that it loads its snapshot.",
+                node
             ),
-            Self::Find => format!("Find the address at which {node} runs now."),
+            Self::Find => sentence!("Find the address at which {} runs now.", node),
             Self::Reconnect => {
-                format!("Find in the log of {node} why it does not sync, and remove the cause.")
+                sentence!(
+                    "Find in the log of {} why it does not sync, and remove the cause.",
+                    node
+                )
             }
-            Self::Add { zone } => format!(
-                "Start {node} on a new host in zone {zone}, on port {port}: without data, and with the settings that the others have now."
+            Self::Add { zone } => sentence!(
+                "Start {} on a new host in zone {zone}, on port {port}: without data, and with the settings that the others have now.",
+                node
             ),
             Self::Keep { sentence, .. } | Self::Save { sentence } => sentence.clone(),
-            Self::RestartWith(setting) => format!(
-                "Restart {node}, and no other node, with {} in its configuration.",
+            Self::RestartWith(setting) => sentence!(
+                "Restart {}, and no other node, with {} in its configuration.",
+                node,
                 setting.line()
             ),
         }

@@ -7,6 +7,7 @@ pub(crate) mod stakes;
 pub(crate) mod step;
 
 use redrill_node::{SlotRange, SlotSet};
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::drill::written::NewStep;
 use stakes::Stakes;
@@ -18,11 +19,11 @@ pub(crate) use crate::advice::change::act::{Act, Work};
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Change {
     /// What to do, as a sentence without its full stop.
-    pub(crate) title: String,
+    pub(crate) title: Sentence,
     /// What the reader must check or accept first, because no run can know it.
-    pub(crate) cautions: Vec<String>,
+    pub(crate) cautions: Vec<Sentence>,
     /// How it works. Unlike cautions, a short result leaves these out.
-    pub(crate) remarks: Vec<String>,
+    pub(crate) remarks: Vec<Sentence>,
     /// [`Self::with_confirmation`] puts them into words and a step.
     pub(crate) stakes: Stakes,
     pub(crate) tasks: Vec<Task>,
@@ -54,11 +55,11 @@ impl Change {
         let mut change = Self::new("Finish the migration of the open slots");
         change
             .cautions
-            .push("Make sure first that no resharding runs.".to_owned());
+            .push("Make sure first that no resharding runs.".into());
         change
     }
 
-    pub(crate) fn new(title: impl Into<String>) -> Self {
+    pub(crate) fn new(title: impl Into<Sentence>) -> Self {
         Self {
             title: title.into(),
             ..Self::default()
@@ -84,7 +85,7 @@ impl Change {
     pub(crate) fn then(&self, next: &Self) -> Self {
         let title = match self.tasks.is_empty() || self.title.is_empty() {
             true => next.title.clone(),
-            false => format!("{}. {}", self.title, next.title),
+            false => sentence!("{}. {}", self.title, next.title),
         };
         Self {
             title,

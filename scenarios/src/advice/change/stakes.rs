@@ -4,7 +4,7 @@
 //! the operator confirms that it is saved or gone.
 
 use indexmap::IndexSet;
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::{Act, Change, Task, Work};
 
@@ -27,9 +27,9 @@ pub(crate) struct Stakes {
     pub(crate) memory: IndexSet<String>,
 }
 
-fn names<'a>(nodes: impl IntoIterator<Item = &'a String>) -> Option<String> {
+fn names<'a>(nodes: impl IntoIterator<Item = &'a String>) -> Option<Sentence> {
     let nodes: Vec<&String> = nodes.into_iter().collect();
-    (!nodes.is_empty()).then(|| list(&nodes))
+    (!nodes.is_empty()).then(|| Sentence::nodes(nodes))
 }
 
 impl Stakes {
@@ -57,38 +57,53 @@ impl Stakes {
         self.memory.iter().chain(&self.files)
     }
 
-    fn cautions(&self) -> impl Iterator<Item = String> {
+    fn cautions(&self) -> impl Iterator<Item = Sentence> {
         let running = names(&self.must_not_run).map(|masters| {
-            format!("Make sure first that {masters} cannot run, also at another address.")
+            sentence!(
+                "Make sure first that {} cannot run, also at another address.",
+                masters
+            )
         });
-        let given_up =
-            names(&self.given_up).map(|masters| format!("This gives up all keys of {masters}."));
+        let given_up = names(&self.given_up)
+            .map(|masters| sentence!("This gives up all keys of {}.", masters));
         let at_risk = names(self.at_risk()).map(|nodes| {
-            format!(
-                "This overwrites what {nodes} may have, so the script first asks you to save that."
+            sentence!(
+                "This overwrites what {} may have, so the script first asks you to save that.",
+                nodes
             )
         });
         let displaced = names(&self.displaced)
-            .map(|masters| format!("Start no replica of {masters} before the script says so."));
+            .map(|masters| sentence!("Start no replica of {} before the script says so.", masters));
         let data = [displaced, given_up, at_risk].into_iter().flatten();
         running
             .into_iter()
-            .chain(data.reduce(|first, second| format!("{first} {second}")))
+            .chain(data.reduce(|first, second| sentence!("{} {}", first, second)))
     }
 
     fn confirmation(&self) -> Option<Task> {
-        let kill = names(&self.to_kill)
-            .map(|nodes| format!("Kill {nodes} (kill -9), before the data are loaded there."));
+        let kill = names(&self.to_kill).map(|nodes| {
+            sentence!(
+                "Kill {} (kill -9), before the data are loaded there.",
+                nodes
+            )
+        });
         let stop = names(&self.displaced).map(|masters| {
-            format!("Stop the node at the old address of {masters} until this script ends, with SHUTDOWN SAVE if it has keys: a \
-                 replica copies whatever answers there. Copy the data files of the replicas to a safe place.")
+            sentence!("Stop the node at the old address of {} until this script ends, with SHUTDOWN SAVE if it has keys: a \
+                 replica copies whatever answers there. Copy the data files of the replicas to a safe place.", masters)
         });
-        let memory = names(&self.memory)
-            .map(|nodes| format!("Send SAVE to {nodes}, and copy the data files to a safe place."));
+        let memory = names(&self.memory).map(|nodes| {
+            sentence!(
+                "Send SAVE to {}, and copy the data files to a safe place.",
+                nodes
+            )
+        });
         let files = names(&self.files).map(|nodes| {
-            format!("Copy the data files of {nodes} to a safe place, unless they are gone.")
+            sentence!(
+                "Copy the data files of {} to a safe place, unless they are gone.",
+                nodes
+            )
         });
-        let sentences: Vec<String> = [kill, stop, memory, files].into_iter().flatten().collect();
+        let sentences: Vec<Sentence> = [kill, stop, memory, files].into_iter().flatten().collect();
         Some(Task {
             nodes: vec![
                 self.to_kill
@@ -99,7 +114,7 @@ impl Stakes {
                     .clone(),
             ],
             acts: vec![Act::ByHand(Work::Save {
-                sentence: sentences.join(" "),
+                sentence: Sentence::join(sentences, " "),
             })],
         })
     }

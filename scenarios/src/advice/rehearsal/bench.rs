@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_sim::in_parallel;
@@ -9,7 +10,7 @@ use redrill_sim::scenario::Scenario;
 
 use super::drills::drill;
 use super::failures::{Failure, Fault, Subject, usual};
-use crate::advice::trial::{NOTICED_MS, Trial};
+use crate::advice::trial::{NOTICED_MS, Seen, Trial};
 use crate::drill::written::NewDrill;
 use crate::layout::Layout;
 
@@ -32,6 +33,8 @@ pub(super) struct Tested {
     pub(super) scenario: Scenario,
     pub(super) trials: Vec<Trial>,
     pub(super) effect: Effect,
+    /// For the words of its runs.
+    pub(super) names: RealNames,
 }
 
 impl Bench<'_> {
@@ -111,6 +114,7 @@ impl Bench<'_> {
         Ok(all
             .map(|(((failure, drill), scenario), trials)| Tested {
                 effect: effect(&trials),
+                names: layout.real_names.clone(),
                 failure,
                 drill,
                 scenario,
@@ -125,7 +129,7 @@ fn file_stem(number: usize, failure: &Failure) -> String {
     format!(
         "{number}-{}",
         String::from_iter(
-            crate::drill::text_file::file_name(failure.name())
+            crate::drill::text_file::file_name(&failure.name().in_drill())
                 .chars()
                 .take(45)
         )
@@ -178,26 +182,32 @@ impl Tested {
     }
 
     /// Why Kubernetes does not come to an end in some run.
-    pub(super) fn unfinished(&self) -> Option<&str> {
-        self.trials
-            .iter()
-            .find_map(|it| it.seen.as_ref()?.unfinished.as_deref())
+    pub(super) fn unfinished(&self) -> Option<Sentence> {
+        self.quote(|seen| seen.unfinished.clone())
+    }
+
+    pub(super) fn is_unfinished(&self) -> bool {
+        let mut seen = self.trials.iter().filter_map(|trial| trial.seen.as_ref());
+        seen.any(|seen| seen.unfinished.is_some())
+    }
+
+    /// From the first run that has such words.
+    fn quote(&self, words: fn(&Seen) -> Option<String>) -> Option<Sentence> {
+        let mut trials = self.trials.iter();
+        trials.find_map(|trial| trial.quote(&self.names, |trial| words(trial.seen.as_ref()?)))
     }
 
     /// A sentence for a failure whose steps could not all be carried out.
-    pub(super) fn why_unknown(&self) -> Option<String> {
-        let obstacle = self
-            .trials
-            .iter()
-            .find_map(|trial| trial.seen.as_ref()?.obstacle.as_deref())?;
-        (self.effect.stop == Stop::Unknown && self.unfinished().is_none())
-            .then(|| format!("This could not be finished: {obstacle}."))
+    pub(super) fn why_unknown(&self) -> Option<Sentence> {
+        if self.effect.stop != Stop::Unknown || self.is_unfinished() {
+            return None;
+        }
+        let obstacle = self.quote(|seen| seen.obstacle.clone())?;
+        Some(sentence!("This could not be finished: {}.", obstacle))
     }
 
-    pub(super) fn stop_by_probe(&self) -> Option<&str> {
-        self.trials
-            .iter()
-            .find_map(|trial| trial.seen.as_ref()?.stop_by_probe.as_deref())
+    pub(super) fn stop_by_probe(&self) -> Option<Sentence> {
+        self.quote(|seen| seen.stop_by_probe.clone())
     }
 
     pub(super) fn has_stop_by_probe(&self) -> bool {
@@ -222,7 +232,7 @@ impl Tested {
             .is_some_and(|it| it >= NOTICED_MS);
         let of_work = 2 * i64::from(is_noticed) + i64::from(self.effect.loss != Loss::Nothing);
         of_work * i64::from(self.failure.subject().is_planned())
-            + 3 * i64::from(self.unfinished().is_some())
+            + 3 * i64::from(self.is_unfinished())
             + i64::from(self.has_stop_by_probe())
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_reports::advice::check_command;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, sentence};
 use redrill_reports::rehearsal::limits::Judged;
 use redrill_reports::rehearsal::{Effect, Rehearsal, Rehearsed};
 use tiny_sort::stable::sort_by_key;
@@ -98,7 +98,7 @@ impl Findings<'_> {
             name: tested.failure.name(),
             absences: tested.failure.absences(),
             effect,
-            explanation: row.result.explanation.as_deref(),
+            explanation: row.result.explanation.clone(),
             stop_by_probe: tested
                 .stop_by_probe()
                 .filter(|_| (tested.has_stop_by_probe() || is_resync) && knows_probes),
@@ -136,7 +136,7 @@ impl Findings<'_> {
             aims(cause).contains(&accepted.aim) && (helps || accepted.is_repair())
         });
         let remains = |row: &&Rehearsed| {
-            let is_in = |harms: &[&Harm<'_>]| harms.iter().any(|harm| harm.name == row.name);
+            let is_in = |harms: &[&Harm<'_>]| harms.iter().any(|harm| *harm.name == row.name);
             row.with_plan.as_ref().is_some_and(|after| {
                 is_in(&blame.stops) && after.effect.stop.stays_down()
                     || is_in(&blame.losses) && after.effect.loss.is_grave()
@@ -154,7 +154,7 @@ impl Findings<'_> {
         } else {
             let row = rehearsal.failures.iter().find(remains);
             row.map(|row| {
-                NextStep::new(format!(
+                NextStep::new(sentence!(
                     "Rehearse again afterwards: the plan is not enough if {}",
                     row.name
                 ))
@@ -188,7 +188,7 @@ impl Steps<'_> {
                 .then(|| check_command(&options.folder.join(PLAN_SCRIPT)))
                 .into_iter()
                 .collect(),
-            ..NextStep::new(format!("{} ({place})", advice.title))
+            ..NextStep::new(sentence!("{} ({place})", advice.title))
         }
     }
 }

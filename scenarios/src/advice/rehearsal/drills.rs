@@ -32,7 +32,7 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
                 layout.names(&layout.all(|it| place.nodes.contains(&it) && layout.runs(it)));
             // Its hosts without a pod are lost too.
             let nodes = match place.kind == "zone" && !layout.scenario.deployment.hosts.is_empty() {
-                true => Value::from(format!("zone:{}", place.name)),
+                true => Value::from(format!("zone:{}", place.name.in_drill())),
                 false => nodes.into(),
             };
             until_settled(
@@ -70,7 +70,7 @@ pub(super) fn drill(layout: &Layout, (name, subject): &Named) -> NewDrill {
         }
     };
     drill
-        .set("question", format!("What happens if {name}?"))
+        .set("question", format!("What happens if {}?", name.in_drill()))
         .step(preload())
 }
 

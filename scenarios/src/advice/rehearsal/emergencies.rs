@@ -1,6 +1,7 @@
 //! The ways out of the failures that stop the cluster.
 
-use redrill_reports::advice::Advice;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::{Emergency, Stop};
 use redrill_reports::text::rough_time;
 use tiny_sort::stable::sort_by_key;
@@ -47,7 +48,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
             .iter_mut()
             .find(|it| it.advice.commands == emergency.advice.commands)
         {
-            Some(same) => same.when = format!("{}, or {}", same.when, emergency.when),
+            Some(same) => same.when = sentence!("{}, or {}", same.when, emergency.when),
             None => all.push(emergency),
         }
     }
@@ -57,7 +58,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
 pub(super) struct AllPods {
     pub(super) emergency: Emergency,
     /// What the restart itself has destroyed, as a sentence.
-    pub(super) loss: Option<String>,
+    pub(super) loss: Option<Sentence>,
 }
 
 /// What happens if all pods restart at once, and the way out. `None` if that keeps their addresses, or after Ctrl-C.
@@ -76,18 +77,18 @@ pub(super) fn of_all_pods(bench: Bench<'_>, layout: &Layout) -> Result<Option<Al
     let (mut advice, outcome) = match tested.effect.stop {
         Stop::UntilRepaired | Stop::UntilItReturns => (
             emergency(layout, &tested).advice,
-            "The simulated cluster did not recover by itself.".to_owned(),
+            "The simulated cluster did not recover by itself.".into(),
         ),
         Stop::Ends { worst_ms, .. } => (
-            Advice::new("Wait".to_owned(), Vec::new(), Vec::new()),
-            format!(
+            Instructions::new("Wait"),
+            sentence!(
                 "In the simulation, the cluster recovered by itself after {}.",
                 rough_time(worst_ms)
             ),
         ),
         Stop::Unknown => (
-            Advice::new("The result is unknown".to_owned(), Vec::new(), Vec::new()),
-            "The simulation did not finish.".to_owned(),
+            Instructions::new("The result is unknown"),
+            "The simulation did not finish.".into(),
         ),
     };
     let basis = if layout.unknowns.is_empty() {
@@ -98,9 +99,9 @@ pub(super) fn of_all_pods(bench: Bench<'_>, layout: &Layout) -> Result<Option<Al
     let loss = tested
         .worst()
         .destroyed()
-        .map(|lost| format!("{basis} lost {lost}."));
+        .map(|lost| sentence!("{basis} lost {}.", lost));
     advice.cautions.extend(loss.clone());
-    let scope = "The table and the limits do not include this failure.".to_owned();
+    let scope = "The table and the limits do not include this failure.".into();
     let lacking = not_simulated::notes(&layout.scenario.deployment, &Subject::AllPods);
     let notes = [outcome]
         .into_iter()
@@ -127,7 +128,7 @@ fn emergency(layout: &Layout, tested: &Tested) -> Emergency {
     };
     let advice = match patient.repair(sick) {
         Some(repair) => patient.advice(&repair.change, &repair.trial),
-        None => Advice::new(NONE_FOUND.to_owned(), Vec::new(), Vec::new()),
+        None => Instructions::new(NONE_FOUND),
     };
     let and = if after_healing {
         "and is back"
@@ -136,7 +137,7 @@ fn emergency(layout: &Layout, tested: &Tested) -> Emergency {
     };
     Emergency {
         file: None,
-        when: format!("{} {and}", tested.failure.name()),
+        when: sentence!("{} {and}", tested.failure.name()),
         advice,
     }
 }

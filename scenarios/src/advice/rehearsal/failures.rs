@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use redrill_node::SlotRange;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::{CAREFUL_RESTART, PLAIN_RESTART};
 use redrill_sim::scenario::deployment::{Address, Owner};
 
@@ -50,7 +51,7 @@ pub(super) enum Subject {
 }
 
 /// A subject with its name, such as `zone a fails`.
-pub(super) type Named = (String, Subject);
+pub(super) type Named = (Sentence, Subject);
 
 /// Failures that are alike. Only the first of `all` runs; the others share its result.
 #[derive(Clone, Debug)]
@@ -63,7 +64,7 @@ impl Failure {
         self.all.iter().any(|(_, own)| subject.is(own))
     }
 
-    pub(super) fn name(&self) -> &str {
+    pub(super) fn name(&self) -> &Sentence {
         &self.all[0].0
     }
 
@@ -235,7 +236,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
             });
         let is_one_of_few = place.nodes.len() > 1
             && places.iter().filter(|it| it.kind == place.kind).count() <= MOST_PLACES;
-        let name = format!("{} {} fails", place.kind, place.name);
+        let name = sentence!("{} {} fails", place.kind, place.name);
         // Only a master that counts its replicas can tell one without power from one that was killed.
         let likeness = match kinds
             .iter()
@@ -247,7 +248,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
             {
                 format!("{:?} {kind}", Fault::KillReplica)
             }
-            _ if is_one_of_few => name.clone(),
+            _ if is_one_of_few => name.in_drill(),
             _ => kind_of_place(layout, place, &kinds),
         };
         add((likeness, (name, Subject::Place(place.clone()))));
@@ -263,7 +264,7 @@ pub(super) fn usual(layout: &Layout) -> Vec<Failure> {
     .flat_map(of_nodes)
     .for_each(&mut add);
     for named in of_all(layout) {
-        add((named.0.clone(), named));
+        add((named.0.in_drill(), named));
     }
     failures.into_values().collect()
 }
@@ -309,7 +310,7 @@ fn of_all(layout: &Layout) -> Vec<Named> {
     ];
     let possible = all.into_iter().filter(|it| it.0);
     possible
-        .map(|(_, name, subject)| (name.to_owned(), subject))
+        .map(|(_, name, subject)| (name.into(), subject))
         .collect()
 }
 
@@ -326,7 +327,7 @@ pub(super) fn of_all_pods(layout: &Layout) -> Option<Failure> {
         .into_iter()
         .all(gets_new_address)
         .then(|| Failure {
-            all: vec![(name.to_owned(), Subject::AllPods)],
+            all: vec![(name.into(), Subject::AllPods)],
         })
 }
 
@@ -354,15 +355,15 @@ fn of_shard(layout: &Layout, master: usize, fault: Fault) -> Option<Named> {
         Fault::DeletePod => layout.is_pod(node),
         Fault::Kill | Fault::KillReplica | Fault::Stall | Fault::Partition => true,
     };
-    let name = layout.name(node);
+    let name = Sentence::node(layout.name(node));
     let name = match fault {
-        Fault::Kill => format!("master {name} is killed"),
-        Fault::KillReplica => format!("replica {name} is killed"),
-        Fault::Stall => format!("{name} stalls"),
-        Fault::Partition => format!("{name} is cut off with a client"),
-        Fault::RestartInPlace => format!("{name} crashes and restarts at once"),
-        Fault::DeletePod => format!("master {name} is deleted"),
-        Fault::Resync => format!("{name} copies all data again"),
+        Fault::Kill => sentence!("master {} is killed", name),
+        Fault::KillReplica => sentence!("replica {} is killed", name),
+        Fault::Stall => sentence!("{} stalls", name),
+        Fault::Partition => sentence!("{} is cut off with a client", name),
+        Fault::RestartInPlace => sentence!("{} crashes and restarts at once", name),
+        Fault::DeletePod => sentence!("master {} is deleted", name),
+        Fault::Resync => sentence!("{} copies all data again", name),
     };
     let slots = layout.nodes()[master].slots.clone();
     (applies && layout.runs(master)).then_some((name, Subject::Node { fault, node, slots }))

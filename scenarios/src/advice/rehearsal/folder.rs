@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::Runs;
 use redrill_reports::summary::{Invocation, ON_CLUSTER, explanations};
 
@@ -52,52 +53,63 @@ impl Folder<'_> {
                 .iter()
                 .map(|it| self.add_drill(layout, (&(stem(it) + ".toml"), cluster), &it.drill)),
         );
-        let pages = redrill_sim::in_parallel(results.len(), bench.jobs, |index| {
-            let (page, seed) = (OnceLock::new(), results[index].worst().summary.seed);
-            let command = invocations[index].repeat(seed);
-            if !bench.is_stopped() {
-                Trial::watched(&results[index].scenario, seed, &command, &|run| {
-                    drop(page.set(run.report()))
-                })
-                .ok()?;
-                (bench.progress)("writing pages");
+        // A quote can cost a run too, so we make the words beside the pages.
+        let done = redrill_sim::in_parallel(results.len(), bench.jobs, |index| {
+            let (tested, invocation) = (&results[index], &invocations[index]);
+            if bench.is_stopped() {
+                return None;
             }
-            page.into_inner().flatten()
+            let (page, seed) = (OnceLock::new(), tested.worst().summary.seed);
+            Trial::watched(&tested.scenario, seed, &invocation.repeat(seed), &|run| {
+                drop(page.set(run.report()))
+            })
+            .ok()?;
+            let runs = runs(tested, invocation, &tested.names);
+            (bench.progress)("writing pages");
+            Some((runs, page.into_inner().flatten()))
         });
-        let pages = pages
+        let done = done
             .into_iter()
             .flatten()
             .chain(std::iter::repeat_with(|| None));
         let each =
             results
                 .iter()
-                .zip(invocations)
-                .zip(pages)
-                .map(|((tested, invocation), page)| {
+                .zip(&invocations)
+                .zip(done)
+                .map(|((tested, invocation), done)| {
+                    // After an interrupt, the words of the runs keep the names of the drill.
+                    let (runs, page) = done
+                        .unwrap_or_else(|| (runs(tested, invocation, &RealNames::default()), None));
                     let report = page.is_some().then(|| stem(tested) + ".html");
                     self.files.extend(report.clone().zip(page));
-                    runs(tested, &invocation, report)
+                    Runs { report, ..runs }
                 });
         each.collect()
     }
 }
 
-fn runs(tested: &Tested, invocation: &Invocation, report: Option<String>) -> Runs {
-    let worst = &tested.worst().summary;
+fn explanation(trial: &Trial) -> Option<String> {
+    let worst = &trial.summary;
     let sentences = explanations(std::slice::from_ref(worst))
         .into_iter()
         .filter(|it| !worst.assumed.contains(it));
     let sentences = Vec::from_iter(worst.error.clone().into_iter().chain(sentences).take(2));
+    (!sentences.is_empty()).then(|| format!("Seed {}: {}", worst.seed, sentences.join(" ")))
+}
+
+/// Without their report.
+fn runs(tested: &Tested, invocation: &Invocation, names: &RealNames) -> Runs {
+    let worst = tested.worst();
     Runs {
         command: invocation.repeat_all(&Vec::from_iter(
             tested.trials.iter().map(|it| it.summary.seed),
         )),
-        report,
+        report: None,
         runs: tested.trials.len(),
         effect: tested.effect,
-        broken: worst.violations.first().map(|it| it.words.clone()),
-        unfinished: tested.unfinished().map(str::to_owned),
-        explanation: (!sentences.is_empty())
-            .then(|| format!("Seed {}: {}", worst.seed, sentences.join(" "))),
+        broken: worst.broken(names),
+        unfinished: tested.unfinished(),
+        explanation: worst.quote(names, explanation),
     }
 }

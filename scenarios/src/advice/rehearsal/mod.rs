@@ -19,12 +19,11 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
-use redrill_reports::diagnostics::Diagnostic;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::limits::Limit;
 use redrill_reports::rehearsal::{Plan, Rehearsal, Rehearsed, Runs, SCHEMA_VERSION};
 use redrill_reports::text::counted;
 use redrill_sim::limits::RUNS;
-use redrill_sim::words::list;
 
 use crate::advice::repair::as_it_is::AsItIs;
 use crate::diagnosis::cluster::Cluster;
@@ -191,7 +190,7 @@ fn without_plan(
         assumed: assumed(layout, results),
         conflicts: conflicts(&Cluster::of_drill(layout))
             .iter()
-            .map(Diagnostic::paragraph)
+            .map(|conflict| conflict.paragraph().in_drill())
             .collect(),
         unknowns: unknowns::facts(layout, &otherwise),
         failures: results
@@ -292,7 +291,7 @@ fn in_words(layout: &Layout) -> String {
     )
 }
 
-fn assumed(layout: &Layout, results: &[Tested]) -> Vec<String> {
+fn assumed(layout: &Layout, results: &[Tested]) -> Vec<Sentence> {
     let nodes = (!layout.has_own_nodes()).then(|| "The file has no [cluster], so this is the default one: three masters with one replica each.".to_owned());
     let of_runs = results
         .iter()
@@ -316,29 +315,26 @@ fn assumed(layout: &Layout, results: &[Tested]) -> Vec<String> {
     });
     let replaced = layout.all(|node| layout.troubles[node].condition == Some(Condition::Replaced));
     let without_files = (!replaced.is_empty()).then(|| {
-        format!(
+        sentence!(
             "In the rehearsed failures, {} came back without files. A node that has moved to \
              another address looks the same in CLUSTER NODES.",
-            list(&layout.names(&replaced))
+            Sentence::nodes(layout.names(&replaced))
         )
     });
-    indexmap::IndexSet::<String>::from_iter(
-        nodes
-            .into_iter()
-            .chain(without_files)
-            .chain(settings)
-            .chain(restart)
-            .chain(of_runs)
-            .chain(size)
-            .chain(servers),
-    )
-    .into_iter()
-    .collect()
+    let others = settings
+        .chain(restart)
+        .chain(of_runs)
+        .chain(size)
+        .chain(servers);
+    let mut all: indexmap::IndexSet<Sentence> = nodes.into_iter().map(Sentence::from).collect();
+    all.extend(without_files);
+    all.extend(others.map(Sentence::from));
+    all.into_iter().collect()
 }
 
 fn row(layout: &Layout, tested: &Tested, result: Runs) -> Rehearsed {
     let mut notes = not_simulated::notes(&layout.scenario.deployment, tested.failure.subject());
-    notes.extend(tested.stop_by_probe().map(|stop| format!("{stop}.")));
+    notes.extend(tested.stop_by_probe().map(|stop| sentence!("{}.", stop)));
     notes.extend(tested.why_unknown());
     Rehearsed {
         name: tested.failure.name().to_owned(),
@@ -404,7 +400,7 @@ fn add_plan(
             .accepted
             .iter()
             .find(|it| it.helps_with(&tested.failure));
-        row.fix = helping.map(|it| it.advice.title.clone());
+        row.fix = helping.map(|it| it.advice.title.in_drill());
     }
     let is_new = |new: &&Tested| {
         before

@@ -1,5 +1,6 @@
 //! Names, for each failure, the parts of a deployment that can change its result and that the simulation lacks.
 
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::judge::cluster_state::{Ending, Files};
 use redrill_sim::scenario::deployment::{Deployment, NotSimulated, Restart, Supervisor};
 
@@ -16,7 +17,7 @@ enum Reach {
     NewPod,
 }
 
-pub(super) fn notes(deployment: &Deployment, subject: &Subject) -> Vec<String> {
+pub(super) fn notes(deployment: &Deployment, subject: &Subject) -> Vec<Sentence> {
     let sets = deployment
         .supervisors
         .iter()
@@ -27,7 +28,7 @@ pub(super) fn notes(deployment: &Deployment, subject: &Subject) -> Vec<String> {
     };
     let parts = NotSimulated::ALL.into_iter().filter(matters);
     parts
-        .map(|part| format!("Not simulated: {}.", words(part)))
+        .map(|part| sentence!("Not simulated: {}.", words(part)))
         .collect()
 }
 

@@ -69,7 +69,11 @@ impl<'a> Prices<'a> {
             (!worse.is_empty()).then(|| {
                 (
                     is_mild,
-                    format!("If {}, {}.", failure.name(), worse.join(", and ")),
+                    format!(
+                        "If {}, {}.",
+                        failure.name().in_drill(),
+                        worse.join(", and ")
+                    ),
                 )
             })
         });

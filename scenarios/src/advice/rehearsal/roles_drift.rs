@@ -6,8 +6,8 @@
 
 use std::path::Path;
 
-use redrill_reports::advice::Advice;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_reports::rehearsal::Afterwards;
 use rustc_hash::FxHashMap;
 
@@ -25,11 +25,11 @@ const MOST_RISKS: usize = 3;
 pub(super) struct Risk<'a> {
     pub(super) after: &'a Failure,
     /// Such as `host a fails`.
-    next: String,
-    why: String,
+    next: Sentence,
+    why: Sentence,
     nodes: Vec<String>,
     /// `None` if we found no way to safe roles.
-    pub(super) restore: Option<Advice>,
+    pub(super) restore: Option<Instructions>,
 }
 
 /// Those of updates and drains come first, because these are sure to happen.
@@ -89,7 +89,7 @@ impl<'a> Weakened<'a> {
             layout,
             place,
         } = self;
-        let next = format!("{} {} fails", place.kind, place.name);
+        let next = sentence!("{} {} fails", place.kind, place.name);
         let nodes = place
             .nodes
             .iter()
@@ -106,12 +106,7 @@ impl<'a> Weakened<'a> {
             .ok()?
             .pop()
             .filter(|tested| tested.effect.stop.stays_down())?;
-        let why = tested.trials[0]
-            .aftermath()?
-            .at_end
-            .first()?
-            .problem
-            .clone();
+        let why = tested.trials[0].dead_end(&layout.real_names)?;
         // If pods have moved, their old roles may be no better.
         let change = if hosts(&layout) == hosts(before) {
             placement::back_to(&layout, before)
@@ -129,7 +124,7 @@ impl<'a> Weakened<'a> {
     }
 }
 
-fn hosts(layout: &Layout) -> FxHashMap<String, Option<String>> {
+fn hosts(layout: &Layout) -> FxHashMap<String, Option<Sentence>> {
     layout
         .placed()
         .into_iter()
@@ -143,7 +138,8 @@ impl Risk<'_> {
         Afterwards {
             risk: format!(
                 "{condition}the cluster stops if {} next: {}",
-                self.next, self.why
+                self.next.in_drill(),
+                self.why.in_drill()
             ),
             restore: self
                 .restore
@@ -164,18 +160,18 @@ impl Risk<'_> {
         } else {
             " and is back"
         };
-        let title = format!(
+        let title = sentence!(
             "After {}{is_back}, {condition}the cluster stops if {} next",
             self.after.name(),
             self.next
         );
         let mut diagnostic = Diagnostic::new(severity, codes::ROLES_DRIFT, title)
             .nodes(&self.nodes)
-            .details([format!("Then {}.", self.why)]);
+            .details([sentence!("Then {}.", self.why)]);
         let mut step =
             NextStep::new("Rehearse again after each failover: masters do not move back");
         if let Some((advice, script)) = self.restore.as_ref().zip(script) {
-            step.details.push(format!(
+            step.details.push(sentence!(
                 "For the roles of the simulated run, {} does this: {}.",
                 script.display(),
                 advice.title

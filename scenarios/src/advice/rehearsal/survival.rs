@@ -1,12 +1,13 @@
 //! The table of `redrill check`: what the cluster survives, from short runs without clients.
 
-use redrill_reports::diagnostics::{Block, Diagnostic, RealNames, Section, View};
+use redrill_reports::diagnostics::{
+    Block, Diagnostic, RealNames, Section, Sentence, View, sentence,
+};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::table::{Side, Table};
 use redrill_reports::text::counted;
 use redrill_sim::scenario::StepAction;
-use redrill_sim::words::list;
 
 use super::bench::{Bench, effect};
 use super::drills::drill;
@@ -68,7 +69,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
     let trials = run(layout, &failures, seeds, jobs)?;
     let harms = failures.iter().zip(&trials);
     let harms: Vec<_> = harms
-        .map(|(failure, trials)| harm(failure, effect(trials).stop, why_down(trials)))
+        .map(|(failure, trials)| harm(failure, effect(trials).stop, why_down(layout, trials)))
         .collect();
     let title = format!(
         "{TITLE} ({} of each kind of failure)",
@@ -81,7 +82,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
             .zip(&harms)
             .map(|(failure, harm)| {
                 (
-                    layout.real_names.prose(&label(layout, failure)),
+                    label(layout, failure).shown(&layout.real_names),
                     harm.effect.stop,
                 )
             })
@@ -93,7 +94,7 @@ pub(crate) fn survival(layout: &Layout, jobs: usize) -> Result<Survival, String>
 }
 
 /// The runs have no clients, so they show no loss.
-fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<&'a str>) -> Harm<'a> {
+fn harm<'a>(failure: &'a Failure, stop: Stop, explanation: Option<Sentence>) -> Harm<'a> {
     Harm {
         name: failure.name(),
         absences: failure.absences(),
@@ -186,10 +187,10 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> String
     let mut table =
         Table::new(&["if this fails", "", "slots are back", "because"].map(|it| (it, Side::Left)));
     for (failure, trials) in failures.iter().zip(trials) {
-        let (mark, back, why) = result(trials);
+        let (mark, back, why) = result(layout, trials);
         let [lost, why] =
             [(label(layout, failure), COLUMNS[0]), (why, COLUMNS[1])].map(|(text, width)| {
-                let text = layout.real_names.prose(&text);
+                let text = text.shown(&layout.real_names);
                 let whole_names = textwrap::Options::new(width)
                     .word_separator(textwrap::WordSeparator::AsciiSpace)
                     .word_splitter(textwrap::WordSplitter::NoHyphenation);
@@ -211,16 +212,13 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> String
     table.render("  ")
 }
 
-fn why_down(trials: &[Trial]) -> Option<&str> {
-    let mut aftermaths = trials.iter().filter_map(Trial::aftermath);
-    Some(
-        &aftermaths
-            .find_map(|aftermath| aftermath.at_end.first())?
-            .problem,
-    )
+fn why_down(layout: &Layout, trials: &[Trial]) -> Option<Sentence> {
+    trials
+        .iter()
+        .find_map(|trial| trial.dead_end(&layout.real_names))
 }
 
-fn label(layout: &Layout, failure: &Failure) -> String {
+fn label(layout: &Layout, failure: &Failure) -> Sentence {
     let Subject::Place(place) = failure.subject() else {
         let nodes = failure.all.iter().filter_map(|it| {
             if let Subject::Node { node, .. } = it.1 {
@@ -233,7 +231,7 @@ fn label(layout: &Layout, failure: &Failure) -> String {
     };
     let alike =
         (failure.all.len() > 1).then(|| format!(" (and {} like it)", failure.all.len() - 1));
-    format!(
+    sentence!(
         "{} {}: {}{}",
         place.kind,
         place.name,
@@ -243,11 +241,11 @@ fn label(layout: &Layout, failure: &Failure) -> String {
 }
 
 /// The mark, the time, and the reason.
-fn result(trials: &[Trial]) -> (&'static str, String, String) {
+fn result(layout: &Layout, trials: &[Trial]) -> (&'static str, String, Sentence) {
     let stop = effect(trials).stop;
     if stop.stays_down() {
-        let why = why_down(trials).unwrap_or("some shard took no writes");
-        return ("NO", "not by itself".to_owned(), why.to_owned());
+        let why = why_down(layout, trials).unwrap_or_else(|| "some shard took no writes".into());
+        return ("NO", "not by itself".to_owned(), why);
     }
     let stops = Spread::of_ms(
         trials
@@ -256,24 +254,21 @@ fn result(trials: &[Trial]) -> (&'static str, String, String) {
     )
     .filter(|_| stop.worst_ms().is_some());
     let (Some(stops), Some(measures)) = (stops, &trials[0].summary.measures) else {
-        return ("?", "unknown".to_owned(), "a run did not finish".to_owned());
+        return ("?", "unknown".to_owned(), "a run did not finish".into());
     };
-    let promoted = Vec::from_iter(
-        measures
-            .failovers
-            .iter()
-            .map(|it| format!("{} took over from {}", it.promoted, it.node)),
-    );
+    let promoted = Vec::from_iter(measures.failovers.iter().map(|it| {
+        sentence!(
+            "{} took over from {}",
+            Sentence::node(&it.promoted),
+            Sentence::node(&it.node)
+        )
+    }));
     let why = match (stops.worst.value > 0.0, promoted.is_empty()) {
         (false, _) => {
-            return (
-                "ok",
-                "at once".to_owned(),
-                "no slots are affected".to_owned(),
-            );
+            return ("ok", "at once".to_owned(), "no slots are affected".into());
         }
-        (true, true) => "no failover was needed".to_owned(),
-        (true, false) => list(&promoted),
+        (true, true) => "no failover was needed".into(),
+        (true, false) => Sentence::list(promoted),
     };
     ("ok", format!("in {}", stops.range()), why)
 }

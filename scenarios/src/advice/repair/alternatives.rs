@@ -1,8 +1,8 @@
 //! The ways to restore the lost shards of a real cluster. No evidence shows whether a node can start, so each way has a
 //! condition: first the masters that we have not seen are needed, then they are not, and then no node is.
 
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::judge::cluster_state::Role;
-use redrill_sim::words::list;
 
 use crate::advice::change::Work;
 use crate::advice::rules::restore::{Heir, Restore, Restores};
@@ -14,7 +14,7 @@ use crate::layout::Layout;
 
 pub(super) struct Alternative {
     /// Completes "if".
-    pub(super) when: Option<String>,
+    pub(super) when: Option<Sentence>,
     pub(super) restores: Restores,
 }
 
@@ -91,7 +91,7 @@ impl Search<'_> {
         }
         let clauses = self.clauses(&able);
         Some(Alternative {
-            when: (!clauses.is_empty()).then(|| clauses.join(", and ")),
+            when: (!clauses.is_empty()).then(|| Sentence::join(clauses, ", and ")),
             restores: Restores {
                 shards: restores,
                 lacks_votes: self.are_masters_apart(),
@@ -189,7 +189,7 @@ impl Search<'_> {
         })
     }
 
-    fn clauses(&self, able: &[usize]) -> Vec<String> {
+    fn clauses(&self, able: &[usize]) -> Vec<Sentence> {
         let names = |nodes: &[usize], has_moved| {
             let nodes = nodes
                 .iter()
@@ -198,25 +198,38 @@ impl Search<'_> {
         };
         let wiped = match &names(&self.unable, true)[..] {
             [] => None,
-            [one] => Some(format!("{one} came back without its nodes.conf")),
-            all => Some(format!("{} came back without their nodes.conf", list(all))),
+            [one] => Some(sentence!(
+                "{} came back without its nodes.conf",
+                Sentence::node(one)
+            )),
+            all => Some(sentence!(
+                "{} came back without their nodes.conf",
+                Sentence::nodes(all)
+            )),
         };
         let dead = match &names(&self.unable, false)[..] {
             [] => None,
-            [one] => Some(format!("{one} cannot be started")),
-            [one, other] => Some(format!("neither {one} nor {other} can be started")),
-            all => Some(format!("none of {} can be started", list(all))),
+            [one] => Some(sentence!("{} cannot be started", Sentence::node(one))),
+            [one, other] => Some(sentence!(
+                "neither {} nor {} can be started",
+                Sentence::node(one),
+                Sentence::node(other)
+            )),
+            all => Some(sentence!("none of {} can be started", Sentence::nodes(all))),
         };
         let moved = match &names(able, true)[..] {
             [] => None,
-            [one] => Some(format!("{one} runs at another address, with its files")),
-            all => Some(format!(
+            [one] => Some(sentence!(
+                "{} runs at another address, with its files",
+                Sentence::node(one)
+            )),
+            all => Some(sentence!(
                 "{} run at other addresses, with their files",
-                list(all)
+                Sentence::nodes(all)
             )),
         };
         let startable = Some(names(able, false)).filter(|all| !all.is_empty());
-        let startable = startable.map(|all| format!("{} can be started", list(&all)));
+        let startable = startable.map(|all| sentence!("{} can be started", Sentence::nodes(&all)));
         [wiped, dead, moved, startable]
             .into_iter()
             .flatten()

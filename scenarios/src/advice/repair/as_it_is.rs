@@ -1,10 +1,10 @@
 //! Whether a cluster is down before any failure, and the changes that repair it.
 
 use redrill_node::Bug;
-use redrill_reports::advice::Advice;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::Loss;
 use redrill_sim::dead_ends::unwritable;
-use redrill_sim::words::list;
 
 use super::of_run::Patient;
 use crate::advice::change::durations::gossip_s;
@@ -28,7 +28,7 @@ pub(crate) struct AsItIs {
 /// A change that has worked.
 pub(crate) struct Remedy {
     /// When it is the right one, if another cause would look the same.
-    pub(crate) when: Option<String>,
+    pub(crate) when: Option<Sentence>,
     pub(crate) change: Change,
     pub(crate) application: Application,
     pub(crate) applied: Applied,
@@ -63,14 +63,14 @@ impl AsItIs {
     }
 
     /// Why it is down. It names no cause that the simulation has only assumed.
-    pub(crate) fn cause(&self) -> Option<&str> {
-        let first = self.trial.aftermath()?.at_end.first()?;
-        (!self.has_stranger()).then_some(&first.problem)
+    pub(crate) fn cause(&self) -> Option<Sentence> {
+        let cause = self.trial.dead_end(&self.idle.layout.real_names);
+        cause.filter(|_| !self.has_stranger())
     }
 
     /// That it is down, as a sentence.
     pub(crate) fn outage(&self) -> Option<String> {
-        let why = self.cause().map(|cause| format!(": {cause}"));
+        let why = self.cause().map(|cause| format!(": {}", cause.in_drill()));
         self.is_down()
             .then(|| format!("The cluster is down now{}.", why.unwrap_or_default()))
     }
@@ -90,7 +90,7 @@ impl AsItIs {
     ///
     /// # Errors
     /// Why it has not come to a state in which it works.
-    pub(crate) fn settled(&self) -> Result<Layout, String> {
+    pub(crate) fn settled(&self) -> Result<Layout, Sentence> {
         Ok(self.idle.result(std::slice::from_ref(&self.trial))?.after)
     }
 
@@ -115,8 +115,8 @@ impl AsItIs {
     pub(super) fn restore(
         &self,
         restores: &Restores,
-        when: Option<String>,
-    ) -> Result<Remedy, String> {
+        when: Option<Sentence>,
+    ) -> Result<Remedy, Sentence> {
         let layout = &self.idle.layout;
         let beginning = restore::beginning(layout, &restores.shards);
         // Our run has a master that has moved as one that has lost its files.
@@ -140,16 +140,20 @@ impl AsItIs {
     pub(crate) fn remedies(&self) -> Vec<Remedy> {
         let layout = &self.idle.layout;
         let down = layout.names(&layout.all(|node| !layout.runs(node)));
-        let (nodes, all) = (list(&down), if down.len() > 1 { " all" } else { "" });
+        let (nodes, all) = (
+            Sentence::nodes(&down),
+            if down.len() > 1 { " all" } else { "" },
+        );
         let without = self.is_down().then(|| self.patient().repair(&self.trial));
         let without = without
             .flatten()
             .map(|repair| repair.change.with_confirmation());
-        let start = bring_back(layout)
-            .and_then(|start| tried(layout, start, Some(format!("{nodes} can be started"))).ok());
+        let start = bring_back(layout).and_then(|start| {
+            tried(layout, start, Some(sentence!("{} can be started", nodes))).ok()
+        });
         let when = start
             .is_some()
-            .then(|| format!("{nodes} cannot{all} be started"));
+            .then(|| sentence!("{} cannot{all} be started", nodes));
         let without = without.and_then(|change| tried(layout, change, when).ok());
         start.into_iter().chain(without).collect()
     }
@@ -188,14 +192,14 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
         }
     });
     let layout = layout.ok()?;
-    let when = format!(
+    let when = sentence!(
         "{} can be found at a new address",
-        list(&layout.names(moved))
+        Sentence::nodes(layout.names(moved))
     );
     let mut change = start_and_meet(&layout, &[], moved)?.with_confirmation();
     change
         .remarks
-        .push("A replica may take over while the nodes find each other.".to_owned());
+        .push("A replica may take over while the nodes find each other.".into());
     let application = Application::new(&layout, &change).ok()?;
     // A run starts the nodes that really run already, which can bring an election.
     let applied = (0..MEET_SEEDS).find_map(|seed| {
@@ -211,13 +215,13 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
 }
 
 impl Remedy {
-    pub(crate) fn advice(&self) -> Advice {
+    pub(crate) fn advice(&self) -> Instructions {
         let mut advice = self.application.layout.shell().advice(&self.change, []);
         let cost = &self.applied.cost;
         if cost.loss == Loss::Nothing {
-            advice.notes.push(cost.sentences());
+            advice.notes.push(cost.sentences().into());
         } else {
-            advice.warn(cost.sentences());
+            advice.warn(cost.sentences().into());
         }
         advice
     }
@@ -228,8 +232,8 @@ impl Remedy {
 pub(crate) fn tried(
     layout: &Layout,
     change: Change,
-    when: Option<String>,
-) -> Result<Remedy, String> {
+    when: Option<Sentence>,
+) -> Result<Remedy, Sentence> {
     let application = Application::new(layout, &change)?;
     let trial = Trial::run(&application.scenario, 0).map_err(|error| error.to_string())?;
     let applied = application.result(&[trial])?;
@@ -247,10 +251,10 @@ pub(crate) fn reconnect(layout: &Layout) -> Option<Change> {
             .condition
             .is_some_and(Condition::lacks_link)
     }));
-    let mut change = Change::new(format!("Let {} sync again", list(&names)));
+    let mut change = Change::new(sentence!("Let {} sync again", Sentence::nodes(&names)));
     change
         .cautions
-        .push("redrill does not know the cause, so it has only tried the sync.".to_owned());
+        .push("redrill does not know the cause, so it has only tried the sync.".into());
     change.on_each(
         names.iter().copied(),
         [Act::ByHand(Work::Reconnect), Act::until_in_sync()],
@@ -262,7 +266,7 @@ pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
     let mut change = Change::finishing_migration();
     change.cautions.insert(
         0,
-        "redis-cli --cluster fix may move the keys back to their old master instead.".to_owned(),
+        "redis-cli --cluster fix may move the keys back to their old master instead.".into(),
     );
     let troubles = layout.troubles.iter().enumerate();
     for (target, trouble) in troubles.filter(|it| !it.1.importing.is_empty()) {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::inquiry::Inquiry;
@@ -90,7 +90,9 @@ impl Diagnosed<'_> {
             .warnings
             .iter()
             .filter(|warning| warning.code != codes::POD_SETUP);
-        let warnings: Vec<String> = warnings.map(Diagnostic::paragraph).collect();
+        let warnings: Vec<String> = warnings
+            .map(|warning| warning.paragraph().in_drill())
+            .collect();
         let notes = warnings.iter().chain(&diagnosis.summary).cloned().collect();
         let mut text = write::drill(
             &ChosenSettings::new(&imported),
@@ -136,7 +138,7 @@ impl Examined {
     }
 
     /// Each remedy as the only step of a diagnostic without words. That has the code and a node of the diagnostic to which
-    /// the step belongs, and so gets the same real names.
+    /// the step belongs.
     #[must_use]
     pub fn remedies(&self, scripts: &Scripts) -> Vec<Diagnostic> {
         let numbered = self.remedies.iter().enumerate();
@@ -178,12 +180,20 @@ fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
     let line = |text: &str| wrapped(text, TERMINAL_WIDTH) + "\n";
     let mut text = line(diagnosis.summary.as_ref()?);
     for step in tried.inquiry.steps(None) {
-        text += &line(&[vec![step.sentence()], step.cautions].concat().join(" "));
+        text +=
+            &line(&Sentence::join([vec![step.sentence()], step.cautions].concat(), " ").in_drill());
     }
     for Repair { when, advice } in &tried.repairs {
-        let label = when.as_ref().map(|when| format!("If {when}: "));
-        text += &advice.text(&label.unwrap_or_default());
+        let label = when
+            .as_ref()
+            .map(|when| format!("If {}: ", when.in_drill()));
+        text += &advice.in_drill().text(&label.unwrap_or_default());
     }
-    text.extend(tried.further.iter().map(|step| line(&step.sentence())));
+    text.extend(
+        tried
+            .further
+            .iter()
+            .map(|step| line(&step.sentence().in_drill())),
+    );
     Some(text)
 }

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
-use redrill_sim::words::list;
 
 use crate::diagnosis::phrases::some_of;
 use crate::import::facts::copies::choice::Choice;
@@ -64,9 +63,9 @@ impl Open {
 
     fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard, choice: Choice) {
         let name = |node: usize| imported.any_name(node);
-        let unordered = format!(
+        let unordered = sentence!(
             "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
-            name(shard.master)
+            Sentence::node(name(shard.master))
         );
         let why = match choice {
             Choice::Keep(kept) => {
@@ -87,14 +86,14 @@ impl Open {
                 }
                 unordered
             }
-            Choice::Diverged(nodes) => format!(
+            Choice::Diverged(nodes) => sentence!(
                 "The copies on {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
-                list(&nodes.map(name))
+                Sentence::nodes(nodes.map(name))
             ),
             Choice::Unordered => unordered,
         };
         self.by_hand
-            .push(NextStep::new(format!("{why}. {BY_HAND}")));
+            .push(NextStep::new(sentence!("{}. {BY_HAND}", why)));
     }
 
     fn add(&mut self, copy: &ShardCopy) {
@@ -105,15 +104,18 @@ impl Open {
         }
     }
 
-    fn cautions(&self, imported: &Imported<'_>) -> impl Iterator<Item = String> {
+    fn cautions(&self, imported: &Imported<'_>) -> impl Iterator<Item = Sentence> {
         let names = |nodes: &[usize]| {
             (!nodes.is_empty()).then(|| some_of(&imported.names(nodes.iter().copied())))
         };
         let down = names(&self.not_to_start).map(|names| {
-            format!("Do not start {names} yet: a replica copies its master, whatever that has.")
+            sentence!(
+                "Do not start {} yet: a replica copies its master, whatever that has.",
+                names
+            )
         });
         let loading = names(&self.loading_masters).map(|names| {
-            format!("When the data are loaded on {names}, they overwrite the other copies. Kill that process if you need more time.")
+            sentence!("When the data are loaded on {}, they overwrite the other copies. Kill that process if you need more time.", names)
         });
         down.into_iter().chain(loading)
     }
@@ -124,17 +126,17 @@ impl Open {
     }
 
     fn first_step(&self, imported: &Imported<'_>) -> Option<NextStep> {
-        let names = |nodes: &[usize]| list(&imported.names(nodes.iter().copied()));
+        let names = |nodes: &[usize]| Sentence::nodes(imported.names(nodes.iter().copied()));
         Some(if self.asks_nodes(imported) {
             let action = "Let redrill ask all nodes, to see which copy is the newest";
             imported.known.ask_all(action)
         } else if !self.files.is_empty() {
-            NextStep::new(format!(
+            NextStep::new(sentence!(
                 "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
                 names(&self.files)
             ))
         } else if !self.silent.is_empty() {
-            NextStep::new(format!(
+            NextStep::new(sentence!(
                 "Find out why INFO gets no answer from {}, and ask again",
                 names(&self.silent)
             ))
@@ -160,9 +162,10 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<NextS
         when: kept
             .seen()
             .is_none()
-            .then(|| format!("{name} can be started")),
-        ..NextStep::new(format!(
-            "Save the data of the replicas of {name}. Then start it{how}, and give `redrill incident` its address too"
+            .then(|| sentence!("{} can be started", Sentence::node(name))),
+        ..NextStep::new(sentence!(
+            "Save the data of the replicas of {}. Then start it{how}, and give `redrill incident` its address too",
+            Sentence::node(name)
         ))
     })
 }
@@ -184,7 +187,7 @@ fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
             .filter(|master| has_few(master) || imported.is_displaced(*master)),
     );
     (!masters.is_empty() && imported.known.given.is_empty()).then(|| NextStep {
-        when: Some(format!(
+        when: Some(sentence!(
             "a node with keys of {} runs that is not in the table",
             some_of(&masters)
         )),

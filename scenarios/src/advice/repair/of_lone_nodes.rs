@@ -206,5 +206,5 @@ fn rebuilding(alone: &Imported<'_>, shards: &[LoneShard], choices: &[Kept]) -> O
     let at_risk = choices.iter().flat_map(|kept| &kept.at_risk);
     let at_risk = at_risk.map(|node| newcomers[among_lone(*node)].name.to_owned());
     change.stakes.memory.extend(at_risk);
-    Some(cluster.repair(change, Some(ARE_ALL.to_owned()), NOT_SIMULATED))
+    Some(cluster.repair(change, Some(ARE_ALL.into()), NOT_SIMULATED))
 }

@@ -1,7 +1,7 @@
 //! Tries the repairs of a cluster that is down now. A list of nodes can fit several causes, and each gets its own.
 
-use redrill_reports::advice::Advice;
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::alternatives::{self, Alternative};
 use super::as_it_is::{self, AsItIs, Moved, Remedy};
@@ -28,8 +28,8 @@ const SLOTS_ARE_LEFT: &str = "Afterwards, ask redrill again: some slots may stil
 #[derive(Clone, Debug)]
 pub struct Repair {
     /// Completes "if". Repairs with a condition are alternatives.
-    pub when: Option<String>,
-    pub advice: Advice,
+    pub when: Option<Sentence>,
+    pub advice: Instructions,
 }
 
 impl Repair {
@@ -37,7 +37,7 @@ impl Repair {
     fn of(remedy: Remedy) -> Self {
         let shell = remedy.application.layout.shell();
         Self {
-            advice: shell.advice(&remedy.change, [WORKED.to_owned()]),
+            advice: shell.advice(&remedy.change, [WORKED.into()]),
             when: remedy.when,
         }
     }
@@ -45,8 +45,8 @@ impl Repair {
 
 /// An alternative that has not worked in the simulation.
 struct Failure {
-    when: Option<String>,
-    why: String,
+    when: Option<Sentence>,
+    why: Sentence,
 }
 
 #[derive(Default)]
@@ -104,8 +104,9 @@ fn of_listed_nodes(
             Ok(remedy) => remedies.push(remedy),
             Err(Failure { when, why }) => failures.push(NextStep {
                 when,
-                ..NextStep::new(format!(
-                    "redrill has no safe way. In the simulation of this repair, {why}"
+                ..NextStep::new(sentence!(
+                    "redrill has no safe way. In the simulation of this repair, {}",
+                    why
                 ))
             }),
         }
@@ -148,11 +149,10 @@ fn further_steps(
             .or_else(|| min_replicas::way_out(&imported.state))
             .or_else(|| {
                 (imported.nodes.len() > MOST_NODES)
-                    .then(|| format!("redrill tries no repairs for more than {MOST_NODES} nodes"))
+                    .then(|| sentence!("redrill tries no repairs for more than {MOST_NODES} nodes"))
             });
         let way = NextStep::new(
-            way.as_deref()
-                .unwrap_or("redrill has found no commands that repair this"),
+            way.unwrap_or_else(|| "redrill has found no commands that repair this".into()),
         );
         return [way].into_iter().chain(ask_all("To learn more")).collect();
     }

@@ -4,7 +4,8 @@
 //! from the state that the last run has left, and keep the first proposal that makes it better.
 
 use redrill_node::{SlotRange, SlotSet};
-use redrill_reports::advice::Advice;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::sentence;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::client::Logins;
 use redrill_sim::dead_ends::{unserved, unwritable};
@@ -150,7 +151,7 @@ impl Patient<'_> {
     }
 
     /// The commands for people.
-    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Advice {
+    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Instructions {
         let mut shell = self.layout.shell();
         if let Some(seen) = &trial.seen {
             let running = self
@@ -165,20 +166,21 @@ impl Patient<'_> {
             shell.lack_address.extend(seen.moved.iter().cloned());
         }
         let has_problems = self.harm(trial).is_some_and(|it| it.problems > 0);
-        let left = trial
-            .aftermath()
-            .into_iter()
-            .filter(|_| has_problems)
-            .flat_map(|it| &it.problems);
-        let left = left.map(|it| format!("This remains: {}.", it.problem));
-        let lost = trial
-            .summary
-            .measures
-            .as_ref()
-            .and_then(|it| it.lost_shards_text());
+        let names = &self.layout.real_names;
+        let left = (0..)
+            .take_while(|_| has_problems)
+            .map_while(|index: usize| {
+                trial.quote(names, |trial| {
+                    Some(trial.aftermath()?.problems.get(index)?.problem.clone())
+                })
+            });
+        let left = left.map(|problem| sentence!("This remains: {}.", problem));
+        let lost = trial.quote(names, |trial| {
+            trial.summary.measures.as_ref()?.lost_shards_text()
+        });
         let mut change = change.clone();
         change.cautions.extend(lost.into_iter().chain(left));
-        shell.advice(&change.with_confirmation(), [WORKED.to_owned()])
+        shell.advice(&change.with_confirmation(), [WORKED.into()])
     }
 }
 
@@ -219,7 +221,7 @@ pub(crate) fn add_to(
         .and_then(|sick| patient.repair(&sick));
     aftermath.repair = repair
         .as_ref()
-        .map(|it| patient.advice(&it.change, &it.trial));
+        .map(|it| patient.advice(&it.change, &it.trial).in_drill());
     if let (Some(advice), false) = (&mut aftermath.repair, after_healing) {
         advice.title = format!(
             "If the nodes that were down do not return: {}",

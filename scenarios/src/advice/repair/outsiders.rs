@@ -4,8 +4,8 @@
 //! address or id, also in JSON.
 
 use redrill_node::{Address, NodeId};
-use redrill_reports::diagnostics::RealNames;
 use redrill_reports::diagnostics::naming::Identity;
+use redrill_reports::diagnostics::{RealNames, Sentence};
 
 use super::of_real_cluster::Repair;
 use crate::advice::change::Change;
@@ -118,7 +118,7 @@ impl Extended {
     pub(super) fn repair(
         &self,
         change: Change,
-        when: Option<String>,
+        mut when: Option<Sentence>,
         simulated: Simulated,
     ) -> Repair {
         let mut change = change.with_confirmation();
@@ -137,17 +137,11 @@ impl Extended {
         let all: Vec<Identity> = self.outsiders.iter().cloned().chain(listed).collect();
         layout.real_names = RealNames::new(&all);
 
-        let mut advice = layout.shell().advice(&change, [note.to_owned()]);
+        let mut advice = layout.shell().advice(&change, [note.into()]);
         let names = RealNames::new(&self.outsiders);
-        let sentences = advice.notes.iter_mut().chain(&mut advice.cautions);
-        names.rename(sentences.chain([&mut advice.title]));
-        for line in &mut advice.changes {
-            let parts: Vec<String> = line.split('>').map(|part| names.prose(part)).collect();
-            *line = parts.join(">");
+        for sentence in advice.sentences_mut().chain(&mut when) {
+            sentence.fix_names(&names);
         }
-        Repair {
-            when: when.map(|when| names.prose(&when)),
-            advice,
-        }
+        Repair { when, advice }
     }
 }

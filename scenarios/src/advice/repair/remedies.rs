@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use redrill_reports::diagnostics::{Code, codes};
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Code, Sentence, codes, sentence};
 
 use super::as_it_is;
 use super::of_real_cluster::Repair;
@@ -88,7 +87,7 @@ impl Search<'_> {
     }
 
     /// `None` if the change does not work in its run.
-    fn tried(&self, cluster: &Extended, change: Change, when: Option<String>) -> Option<Repair> {
+    fn tried(&self, cluster: &Extended, change: Change, when: Option<Sentence>) -> Option<Repair> {
         if self.imported.nodes.len() > MOST_NODES {
             return Some(cluster.repair(change, when, Simulated::No(TOO_LARGE)));
         }
@@ -117,7 +116,8 @@ impl Search<'_> {
         let change = self.forgetting(&mut cluster, ghosts)?;
         let dead = ghosts.iter().filter(|ghost| !ghost.is_replaced);
         let dead: Vec<&String> = dead.filter_map(|ghost| ghost.member.as_ref()).collect();
-        let when = (!dead.is_empty()).then(|| format!("{} will not return", list(&dead)));
+        let when =
+            (!dead.is_empty()).then(|| sentence!("{} will not return", Sentence::nodes(&dead)));
         let (code, node) = match &ghosts[0].member {
             Some(name) => (codes::NODE_DOWN, name.clone()),
             None => (codes::NODE_NOT_JOINED, short_id(ghosts[0].id)),
@@ -170,7 +170,10 @@ impl Search<'_> {
         } else {
             "belong"
         };
-        let when = Some(format!("{} {verb} to this cluster", list(&names)));
+        let when = Some(sentence!(
+            "{} {verb} to this cluster",
+            Sentence::nodes(&names)
+        ));
         let repair = if change.stakes.memory.is_empty() {
             self.tried(&cluster, change, when)?
         } else {
@@ -188,8 +191,12 @@ impl Search<'_> {
         }
         let replicas = self.imported.names(found.replicas.iter().copied());
         let mut change = lift_buffer_limit(layout, &layout.names(&layout.running()), &replicas);
-        change.title = format!("{}, so that {} can sync", change.title, list(&replicas));
-        let when = (!found.is_current).then(|| "that still goes on".to_owned());
+        change.title = sentence!(
+            "{}, so that {} can sync",
+            change.title,
+            Sentence::nodes(&replicas)
+        );
+        let when = (!found.is_current).then(|| "that still goes on".into());
         Some(AttachedRepair {
             code: codes::REPLICA_NOT_IN_SYNC,
             node: (*replicas.first()?).to_owned(),

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use redrill_reports::diagnostics::sentence;
+
 use crate::advice::change::Change;
 use crate::advice::change::act::{Act, Kept, Setting, Work};
 use crate::advice::change::durations::gossip_s;
@@ -20,7 +22,7 @@ pub(crate) fn set(layout: &Layout, nodes: &[&str], setting: &Setting) -> Change 
         setting: setting.clone(),
         kept,
     });
-    change.title = format!(
+    change.title = sentence!(
         "Set {} to {} on the running nodes",
         setting.name,
         setting.shown_value()
@@ -54,14 +56,12 @@ fn for_good(layout: &Layout, nodes: &[&str], shown: &Setting, act: impl Fn(Kept)
     let command = format!("Each node gets CONFIG SET {}", shown.line());
     let Some(sentence) = work_by_hand(layout, shown) else {
         change.on_each(nodes.iter().copied(), [act(Kept::ByRewrite)]);
-        change.cautions.push(format!(
-            "{command}, and then CONFIG REWRITE. If the arguments of the servers or a tool that writes redis.conf have \
-             this setting, change it there afterwards."
-        ));
+        change.cautions.push(sentence!("{command}, and then CONFIG REWRITE. If the arguments of the servers or a tool that writes redis.conf have \
+             this setting, change it there afterwards."));
         return change;
     };
     change.on_each(nodes.iter().copied(), [act(Kept::ByHand)]);
-    change.cautions.push(format!(
+    change.cautions.push(sentence!(
         "{command}, which a restart undoes. So the last step is yours: {sentence}"
     ));
     let all = nodes.iter().map(|node| (*node).to_owned()).collect();
@@ -69,7 +69,7 @@ fn for_good(layout: &Layout, nodes: &[&str], shown: &Setting, act: impl Fn(Kept)
         nodes.first().copied(),
         [Act::ByHand(Work::Keep {
             nodes: all,
-            sentence,
+            sentence: sentence.into(),
         })],
     );
     change
@@ -127,12 +127,11 @@ fn by_restarts(layout: &Layout, nodes: &[&str], setting: &Setting) -> Option<Cha
     ));
     change.cautions.push(
         "CONFIG is disabled (rename-command), so the restarts are yours. A master hands its slots over first, and gets \
-         them back. Change the file of a node only at its step."
-            .to_owned(),
+         them back. Change the file of a node only at its step.".into(),
     );
     if layout.operations.config_file == ConfigFile::Shared {
         let caution = "Nodes share their file, so first give each node a copy of its own.";
-        change.cautions.push(caution.to_owned());
+        change.cautions.push(caution.into());
     }
     let restart = [
         Act::ByHand(Work::RestartWith(setting.clone())),

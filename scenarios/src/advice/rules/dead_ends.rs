@@ -1,11 +1,11 @@
 //! Proposes repairs for the state in which a run has left a cluster. Those that can do no harm come first.
 
 use redrill_node::{NodeId, Word, quoted};
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::dead_ends::refused_replicas;
 use redrill_sim::scenario::deployment::Volume;
 use redrill_sim::state::{ClusterState, NodeState, Shortage};
 use redrill_sim::trace::NodeInfo;
-use redrill_sim::words::list;
 use rustc_hash::FxHashSet;
 
 use super::configure::{set, set_masterauth};
@@ -99,7 +99,10 @@ impl Situation<'_> {
             .map(|it| it.0)
             .min_by_key(|it| moved.contains(it))
             .filter(|_| !moved.is_empty())?;
-        let mut change = Change::new(format!("Tell {} the new addresses", self.name(first)));
+        let mut change = Change::new(sentence!(
+            "Tell {} the new addresses",
+            Sentence::node(self.name(first))
+        ));
         let others = self
             .state
             .members()
@@ -128,11 +131,13 @@ impl Situation<'_> {
             self.state.nodes[node].is_none() && self.layout.is_pod(node) && can_move(node)
         };
         let lost = self.layout.names(&self.layout.all(is_lost));
-        let mut change = Change::new(format!("Let {} start on other hosts", list(&lost)));
+        let mut change = Change::new(sentence!(
+            "Let {} start on other hosts",
+            Sentence::nodes(&lost)
+        ));
         change.cautions.push(
             "Make sure first that their host is off, and give it the taint node.kubernetes.io/out-of-service:NoExecute, so \
-             that their volumes are detached. Another host must be able to attach them, so a local volume will not do."
-                .to_owned(),
+             that their volumes are detached. Another host must be able to attach them, so a local volume will not do.".into(),
         );
         change.on_each(lost.clone(), [Act::Pod(PodAct::Free)]);
         change.on_each(lost.clone(), [Act::Wait(Fact::Answers)]);
@@ -284,11 +289,13 @@ impl Situation<'_> {
             &quoted(password),
         ));
         let master = self.name(master);
-        change.title = format!("Give {} the password of {master}", list(&replicas));
-        change.cautions.push(format!(
-            "The password is the requirepass that {master} has now. Check masterauth on all other nodes too: a wrong one \
-             shows only when a node connects to a master."
-        ));
+        change.title = sentence!(
+            "Give {} the password of {}",
+            Sentence::nodes(&replicas),
+            Sentence::node(master)
+        );
+        change.cautions.push(sentence!("The password is the requirepass that {} has now. Check masterauth on all other nodes too: a wrong one \
+             shows only when a node connects to a master.", Sentence::node(master)));
 
         Some(change)
     }
@@ -334,7 +341,7 @@ impl Situation<'_> {
             &self.member_names(),
             &Setting::new("maxmemory", &bytes.saturating_mul(4).to_string()),
         );
-        change.cautions.push("That is four times as much: check the free memory. It only helps until it is full again.".to_owned());
+        change.cautions.push("That is four times as much: check the free memory. It only helps until it is full again.".into());
         Some(change)
     }
 
@@ -344,10 +351,10 @@ impl Situation<'_> {
                 .iter()
                 .map(|it| self.name(it.0)),
         );
-        let mut change = Change::new(format!("Lift maxmemory on {}", list(&names)));
+        let mut change = Change::new(sentence!("Lift maxmemory on {}", Sentence::nodes(&names)));
         change
             .cautions
-            .push("Watch the free memory, and set a limit again when there is room.".to_owned());
+            .push("Watch the free memory, and set a limit again when there is room.".into());
         change.on_each(
             names,
             [Act::Set {
@@ -372,10 +379,12 @@ impl Situation<'_> {
             masters.iter().map(|it| in_sync(it.1)).min()?,
             Vec::from_iter(masters.iter().map(|it| self.name(it.0))),
         );
-        let mut change = Change::new(format!("Lower {NAME} to {left} on {}", list(&names)));
+        let mut change = Change::new(sentence!(
+            "Lower {NAME} to {left} on {}",
+            Sentence::nodes(&names)
+        ));
         change.cautions.push(
-            "Writes then have fewer copies. Set it back when the replicas have returned."
-                .to_owned(),
+            "Writes then have fewer copies. Set it back when the replicas have returned.".into(),
         );
         change.on_each(
             names,
@@ -392,7 +401,7 @@ impl Situation<'_> {
 pub(crate) fn lift_buffer_limit(layout: &Layout, nodes: &[&str], failing: &[&str]) -> Change {
     let setting = Setting::new("client-output-buffer-limit", "replica 0 0 0");
     let mut change = set(layout, nodes, &setting);
-    change.cautions.push("A master then keeps all writes of the time of a copy in memory, without a limit: check the free memory.".to_owned());
+    change.cautions.push("A master then keeps all writes of the time of a copy in memory, without a limit: check the free memory.".into());
     change.on_each(failing.iter().copied(), [Act::until_in_sync()]);
     change
 }

@@ -1,7 +1,7 @@
 //! Proposes repairs for running nodes whose lists disagree.
 
 use indexmap::IndexSet;
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::advice::change::act::Act;
 use crate::advice::change::durations::gossip_s;
@@ -17,7 +17,7 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>, layout: &Layout) -> O
         return None;
     }
     let mut change = Change::default();
-    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If they do, ask redrill again after that time.".to_owned());
+    change.cautions.push("Nodes may refuse this for a minute after CLUSTER FORGET. If they do, ask redrill again after that time.".into());
     let spare = spare_replicas(imported);
     let mut names = IndexSet::new();
     let found = &imported.disagreements;
@@ -60,10 +60,7 @@ pub(crate) fn return_of_forgotten(imported: &Imported<'_>, layout: &Layout) -> O
         }
     }
     check_again(&mut change, layout);
-    change.title = format!(
-        "Let the other nodes meet {} again",
-        list(&Vec::from_iter(names))
-    );
+    change.title = sentence!("Let the other nodes meet {} again", Sentence::nodes(names));
     (!change.tasks.is_empty()).then_some(change)
 }
 

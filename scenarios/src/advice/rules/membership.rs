@@ -5,7 +5,7 @@
 //! with the highest epoch. The price is a `FLUSHALL`: a node with keys refuses to give up all slots, or to replicate.
 
 use redrill_node::{SLOT_COUNT, Slot, SlotRange, SlotSet};
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::{Keys, assign};
 use crate::advice::change::act::NO_FAILOVER;
@@ -31,7 +31,10 @@ pub(crate) struct Newcomer<'a> {
 /// A node ignores gossip about a forgotten id for only 60 s. So the slow checks come first, and the last step asks each
 /// node again.
 pub(crate) fn forget(layout: &Layout, ghosts: &[&str], masters: &[usize]) -> Change {
-    let mut change = Change::new(format!("Forget {} on all running nodes", list(ghosts)));
+    let mut change = Change::new(sentence!(
+        "Forget {} on all running nodes",
+        Sentence::nodes(ghosts)
+    ));
     for master in masters {
         let has_keys = Fact::HasKeys(layout.nodes()[*master].slots.clone());
         change.on(layout.name(*master), [Act::Wait(has_keys)]);
@@ -53,17 +56,20 @@ pub(crate) fn forget(layout: &Layout, ghosts: &[&str], masters: &[usize]) -> Cha
     change.on_each(members, ghosts.iter().map(is_forgotten));
     let caution =
         "A forgotten node does not rejoin by itself, also if it has only moved to another address.";
-    change.cautions.push(caution.to_owned());
+    change.cautions.push(caution.into());
     change.remarks.push(
-        "All nodes must forget it within 60 s, or gossip brings it back. So does a node that is down now, when it starts."
-            .to_owned(),
+        "All nodes must forget it within 60 s, or gossip brings it back. So does a node that is down now, when it starts.".into(),
     );
     change
 }
 
 /// Makes a lone node a replica. Its keys are deleted only if the master has about as many.
 pub(crate) fn attach(Newcomer { name, node }: Newcomer<'_>, master: &str) -> Change {
-    let mut change = Change::new(format!("Join {name} as a replica of {master}"));
+    let mut change = Change::new(sentence!(
+        "Join {} as a replica of {}",
+        Sentence::node(name),
+        Sentence::node(master)
+    ));
     let if_alone = |command| Step::new(name, Action::Send(words(command))).only_if([Fact::IsAlone]);
     if node.has_keys() {
         let flush = if_alone("FLUSHALL ASYNC").only_if([are_keys_on(master, node)]);
@@ -149,7 +155,11 @@ pub(crate) fn adopt(
     let witness = layout.name(members.find(|node| !layout.nodes()[*node].is_spare)?);
     let replicas = layout.names(&layout.running_replicas_of(lost));
 
-    let mut change = Change::new(format!("Give the slots of {old} to {name}, with its keys"));
+    let mut change = Change::new(sentence!(
+        "Give the slots of {} to {}, with its keys",
+        Sentence::node(old),
+        Sentence::node(name)
+    ));
     change.on(witness, [Act::Wait(sees(old))]);
     let is_copied = Act::Wait(Fact::KeysAreOn(name.to_owned()));
     change.on_each(replicas.iter().copied(), [is_copied]);
@@ -186,9 +196,9 @@ pub(crate) struct NewShard<'a> {
 /// The masters have no slot in common, so their epochs do not matter. They serve before any other node drops its keys.
 pub(crate) fn rebuild(layout: &Layout, shards: &[NewShard<'_>]) -> Option<Change> {
     let masters: Vec<&str> = shards.iter().map(|shard| shard.master.name).collect();
-    let mut change = Change::new(format!(
+    let mut change = Change::new(sentence!(
         "Join the nodes, with the keys of {}",
-        list(&masters)
+        Sentence::nodes(&masters)
     ));
     for shard in shards {
         let holders = shard

@@ -10,7 +10,7 @@
 
 use std::cmp::Reverse;
 
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::advice::change::act::{Kept, MIGRATION, Setting};
 use crate::advice::change::durations::gossip_s;
@@ -91,7 +91,7 @@ pub(crate) fn change(nodes: &[Mover], layout: &Layout) -> Option<Change> {
     None
 }
 
-fn title(nodes: &[Mover]) -> Option<String> {
+fn title(nodes: &[Mover]) -> Option<Sentence> {
     let master = |shard| {
         nodes
             .iter()
@@ -108,10 +108,10 @@ fn title(nodes: &[Mover]) -> Option<String> {
         .iter()
         .filter(|it| it.wanted.is_master && it.now != it.wanted);
     let promoted = promoted.map(|it| {
-        format!(
+        sentence!(
             "{} the master of the slots of {}",
-            it.name,
-            master(it.wanted.shard)
+            Sentence::node(&it.name),
+            Sentence::node(master(it.wanted.shard))
         )
     });
     let new_master = |shard| {
@@ -129,20 +129,27 @@ fn title(nodes: &[Mover]) -> Option<String> {
     let moved = nodes
         .iter()
         .filter(|it| !it.wanted.is_master && it.now.shard != it.wanted.shard);
-    let moved = moved.map(|it| format!("{} a replica of {}", it.name, new_master(it.wanted.shard)));
+    let moved = moved.map(|it| {
+        sentence!(
+            "{} a replica of {}",
+            Sentence::node(&it.name),
+            Sentence::node(new_master(it.wanted.shard))
+        )
+    });
     let (promoted, moved) = (Vec::from_iter(promoted), Vec::from_iter(moved));
     let counted = |count: usize, noun| redrill_reports::text::counted(count as u64, noun);
     match (promoted.len(), moved.len()) {
         (0, 0) => None,
-        (masters, replicas) if masters + replicas <= 4 => {
-            Some(format!("Make {}", list(&[promoted, moved].concat())))
-        }
-        (0, replicas) => Some(format!(
+        (masters, replicas) if masters + replicas <= 4 => Some(sentence!(
+            "Make {}",
+            Sentence::list([promoted, moved].concat())
+        )),
+        (0, replicas) => Some(sentence!(
             "Give {} another master",
             counted(replicas, "replica")
         )),
-        (masters, 0) => Some(format!("Fail over {}", counted(masters, "master"))),
-        (masters, replicas) => Some(format!(
+        (masters, 0) => Some(sentence!("Fail over {}", counted(masters, "master"))),
+        (masters, replicas) => Some(sentence!(
             "Fail over {}, and give {} another master",
             counted(masters, "master"),
             counted(replicas, "replica")
@@ -275,7 +282,7 @@ impl Way {
         self.change
             .on(&self.nodes[*first].name, [Act::Sleep { seconds }]);
         self.set_migration(&pinned, "yes");
-        self.change.remarks.push(PINNED.to_owned());
+        self.change.remarks.push(PINNED.into());
     }
 
     fn set_migration(&mut self, nodes: &[usize], value: &str) {
@@ -321,9 +328,9 @@ impl Way {
         );
         if self.nodes[node].may_stand {
             if is_barred {
-                self.change.remarks = vec![BARRED.to_owned()];
+                self.change.remarks = vec![BARRED.into()];
             } else {
-                self.change.cautions = vec![NOT_BARRED.to_owned()];
+                self.change.cautions = vec![NOT_BARRED.into()];
             }
         }
         self.fresh.push(node);

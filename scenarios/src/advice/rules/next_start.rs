@@ -2,6 +2,7 @@
 
 use indexmap::IndexSet;
 use redrill_node::Config;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::scenario::passwords;
 use redrill_sim::words::list;
 use toml::{Table, Value};
@@ -35,6 +36,7 @@ pub(crate) fn keep_running(layout: &Layout) -> Option<Change> {
         };
         match work_by_hand(layout, &Setting::new(difference.directive, value)) {
             Some(sentence) => {
+                let sentence = Sentence::from(sentence);
                 change.cautions.push(sentence.clone());
                 let nodes = nodes.into_iter().map(str::to_owned).collect();
                 change.on(first, [Act::ByHand(Work::Keep { nodes, sentence })]);
@@ -47,10 +49,10 @@ pub(crate) fn keep_running(layout: &Layout) -> Option<Change> {
                    CONFIG REWRITE does not.";
     change
         .cautions
-        .extend((!rewritten.is_empty()).then(|| caution.to_owned()));
+        .extend((!rewritten.is_empty()).then(|| caution.into()));
     change.on_each(rewritten, [Act::Rewrite]);
     change.keeps = directives.into_iter().collect();
-    change.title = format!(
+    change.title = sentence!(
         "Keep the running {} for the next start",
         list(&change.keeps)
     );

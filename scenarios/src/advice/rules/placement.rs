@@ -104,7 +104,7 @@ pub(crate) fn with_new_nodes(layout: &Layout) -> Option<Change> {
     let place_of = |zone: &String| {
         places
             .iter()
-            .position(|it| it.kind == "zone" && it.name == *zone)
+            .position(|it| it.kind == "zone" && it.name == zone.as_str())
     };
     let mut added = Vec::new();
     for _ in 0..search.shards * (search.needs + 2) {
@@ -367,7 +367,7 @@ impl Search {
             .any(|node| node.ip.is_some_and(|ip| ip.is_loopback()));
         change
             .cautions
-            .extend((is_local && !added.is_empty()).then(|| LOOPBACK.to_owned()));
+            .extend((is_local && !added.is_empty()).then(|| LOOPBACK.into()));
         for (name, zone) in added {
             change.on(
                 name,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use redrill_reports::diagnostics::sentence;
 use redrill_sim::scenario::deployment::{Check, PreStop, Probe, Spread, Supervisor};
 use redrill_sim::words::list;
 use toml::{Table, Value};
@@ -147,7 +148,7 @@ pub(crate) fn patch(layout: &Layout, parts: &[Part], is_gentle: bool) -> Option<
             continue;
         }
         if set.is_ordered && keys.contains_key("readiness") && change.remarks.is_empty() {
-            change.remarks.push(ORDERED.to_owned());
+            change.remarks.push(ORDERED.into());
         }
         changed.extend(keys.keys().map(|key| in_words(key, set)));
         names.push(set.name.as_str());
@@ -173,16 +174,14 @@ pub(crate) fn patch(layout: &Layout, parts: &[Part], is_gentle: bool) -> Option<
             [Act::Pod(PodAct::RollAgain)],
         );
     }
-    change.title = format!(
+    change.title = sentence!(
         "Give the pods of {} {}",
         list(&names),
         list(&Vec::from_iter(changed))
     );
-    change.remarks.push(OWNED.to_owned());
+    change.remarks.push(OWNED.into());
     let replaces = "The patch replaces a preStop that your pods may have. If that does other work, add it to the new script.";
-    change
-        .cautions
-        .extend(has_hook.then(|| replaces.to_owned()));
+    change.cautions.extend(has_hook.then(|| replaces.into()));
     (!names.is_empty()).then_some(change)
 }
 
@@ -265,7 +264,7 @@ pub(crate) fn budgets(layout: &Layout) -> Vec<Change> {
         let together = "A master and its replica can then be away together.";
         change
             .cautions
-            .extend((max_unavailable > 1).then(|| together.to_owned()));
+            .extend((max_unavailable > 1).then(|| together.into()));
         change.on(first, [Act::Pod(PodAct::Budget { max_unavailable })]);
         change
     };
@@ -328,13 +327,13 @@ pub(crate) fn move_to_volumes(layout: &Layout, set: &Supervisor) -> Option<Chang
         staying.map(|it| it.name.as_str()),
         leaving.iter().map(forget),
     );
-    change.title = format!(
+    change.title = sentence!(
         "Move the cluster from {} to a new StatefulSet with volumes",
         set.name
     );
     change.cautions.splice(..0, [
-        format!("No patch of {} is safe: it would replace the pods, and a new pod has neither its data nor its id.", set.name),
-        "The simulation has each new pod on the host of the old one with its number. Rehearse again after the move.".to_owned(),
+        sentence!("No patch of {} is safe: it would replace the pods, and a new pod has neither its data nor its id.", set.name),
+        "The simulation has each new pod on the host of the old one with its number. Rehearse again after the move.".into(),
     ]);
     Some(change)
 }

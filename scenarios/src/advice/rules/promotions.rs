@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::state::NodeState;
-use redrill_sim::words::list;
 use tiny_sort::stable::sort_by_key;
 
 use super::dead_ends::Situation;
@@ -136,8 +136,7 @@ impl Situation<'_> {
         successions.retain(|succession| succession.has_data);
         let mut change = self.promotions(&successions, how)?;
         change.remarks.push(
-            "The commands stop if it has no key of its shard; for a shard that is empty, set ACCEPT_EMPTY=yes."
-                .to_owned(),
+            "The commands stop if it has no key of its shard; for a shard that is empty, set ACCEPT_EMPTY=yes.".into(),
         );
         Some(change)
     }
@@ -155,7 +154,7 @@ impl Situation<'_> {
         };
         let mut change = self.promotions(&successions, how)?;
         let old = self.old_masters(&successions);
-        change.title += &format!(", without the keys of {}", list(&old));
+        change.title += sentence!(", without the keys of {}", Sentence::nodes(&old));
         change.stakes.given_up.extend(old);
         Some(change)
     }
@@ -175,7 +174,7 @@ impl Situation<'_> {
             .iter()
             .map(|succession| self.name(succession.heir))
             .collect();
-        let mut change = Change::new(format!("Promote {}", list(&heirs)));
+        let mut change = Change::new(sentence!("Promote {}", Sentence::nodes(&heirs)));
         if how == Failover::Takeover {
             change
                 .stakes
@@ -303,9 +302,11 @@ impl Situation<'_> {
             .iter()
             .map(|(id, _)| Some((self.name_of_old(*id)?, *id)));
         let old: Vec<(&str, NodeId)> = old.collect::<Option<_>>()?;
-        let names = list(&old.iter().map(|(name, _)| *name).collect::<Vec<_>>());
-        let mut change = Change::new(format!(
-            "Give the slots of {names} to {name}, without their keys"
+        let names = Sentence::nodes(old.iter().map(|(name, _)| name));
+        let mut change = Change::new(sentence!(
+            "Give the slots of {} to {}, without their keys",
+            names,
+            Sentence::node(name)
         ));
         for (master, id) in &old {
             change.stakes.must_not_run.insert((*master).to_owned());
@@ -313,9 +314,9 @@ impl Situation<'_> {
             change.stakes.files.extend(self.dead_of_shard(*id));
         }
         if self.layout.lacks_engine() {
-            change.remarks.push(
-                "The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".to_owned(),
-            );
+            change
+                .remarks
+                .push("The commands need Redis 7 or Valkey. For Redis 6.2, give --engine.".into());
         }
         // The real node may have kept its id, or its keys.
         let alone = self.state.running().filter(|(_, node)| node.knows == 1);
@@ -405,18 +406,19 @@ pub(crate) fn assign(
     keys: Keys,
     others: &[&str],
 ) -> Change {
-    let mut change = Change::new(format!("Give {} to {master}", describe_slots(slots)));
+    let mut change = Change::new(sentence!(
+        "Give {} to {}",
+        describe_slots(slots),
+        Sentence::node(master)
+    ));
     change.cautions.push(match keys {
-        Keys::AsListed => format!("Other nodes still list {master} as their owner."),
-        Keys::OnHeir => format!("{master} has keys in them."),
+        Keys::AsListed => sentence!("Other nodes still list {} as their owner.", Sentence::node(master)),
+        Keys::OnHeir => sentence!("{} has keys in them.", Sentence::node(master)),
         Keys::Nowhere => "No node of the cluster that answers has a key in them. A master that is down, or that all others \
                           have forgotten, may still have some, and would lose them. So the commands stop until you have \
-                          checked that, and set ACCEPT_EMPTY=yes."
-            .to_owned(),
-        Keys::Unknown => format!(
-            "Their keys may be on any node. So the commands count them first, and stop unless only {master} has some. If \
-             you are sure that there are none, also on nodes that are down or forgotten, set ACCEPT_EMPTY=yes."
-        ),
+                          checked that, and set ACCEPT_EMPTY=yes.".into(),
+        Keys::Unknown => sentence!("Their keys may be on any node. So the commands count them first, and stop unless only {} has some. If \
+             you are sure that there are none, also on nodes that are down or forgotten, set ACCEPT_EMPTY=yes.", Sentence::node(master)),
     });
     let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
     if keys != Keys::AsListed {

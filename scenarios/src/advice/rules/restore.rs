@@ -2,7 +2,7 @@
 //!
 //! The other nodes of the shard stay as they are. A start of theirs adds nothing to the repair, and could fail.
 
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::rejoin;
 use super::returns::start_and_meet;
@@ -99,17 +99,13 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     }
 }
 
-fn title<'a>(layout: &Layout, heirs: impl Iterator<Item = &'a Heir>) -> String {
+fn title<'a>(layout: &Layout, heirs: impl Iterator<Item = &'a Heir>) -> Sentence {
     let (loading, down): (Vec<&Heir>, Vec<&Heir>) = heirs.partition(|heir| heir.is_loading);
     let sentences = [("Start", down), ("Wait for the start of", loading)].map(|(verb, heirs)| {
         let names: Vec<&str> = heirs.iter().map(|heir| layout.name(heir.node)).collect();
-        (!names.is_empty()).then(|| format!("{verb} {}", list(&names)))
+        (!names.is_empty()).then(|| sentence!("{verb} {}", Sentence::nodes(&names)))
     });
-    sentences
-        .into_iter()
-        .flatten()
-        .collect::<Vec<_>>()
-        .join(". ")
+    Sentence::join(sentences.into_iter().flatten(), ". ")
 }
 
 /// Adds what follows the promotions.
@@ -141,20 +137,19 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
         }
     }
     let remark = "Afterwards, start the other nodes. They copy the data of their master.";
-    change.remarks.push(remark.to_owned());
+    change.remarks.push(remark.into());
     change.remarks.extend(lasting_bars(layout, restores));
     change.with_confirmation()
 }
 
 /// Nothing shows who has barred a replica, so we cannot lift that.
-fn lasting_bars(layout: &Layout, restores: &[Restore]) -> Option<String> {
+fn lasting_bars(layout: &Layout, restores: &[Restore]) -> Option<Sentence> {
     let mut barred: Vec<usize> = restores
         .iter()
         .flat_map(|restore| layout.running_replicas_of(restore.master))
         .collect();
     barred.retain(|node| layout.state().members[*node].settings.no_failover == Ok(true));
-    (!barred.is_empty()).then(|| format!(
-        "{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", list(&layout.names(&barred))))
+    (!barred.is_empty()).then(|| sentence!("{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", Sentence::nodes(layout.names(&barred))))
 }
 
 /// If a replica has taken over since we looked, a node that starts copies that one. A forgotten master owns nothing.

@@ -1,6 +1,6 @@
 //! Brings back the nodes that are down, or that run at an address which the others do not know.
 
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::keys_are_on;
 use super::promotions::rejoin;
@@ -32,8 +32,8 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
     let titles = titles
         .iter()
         .filter(|it| !it.0.is_empty())
-        .map(|(nodes, verb)| format!("{verb} {}", list(&layout.names(nodes))));
-    let mut change = Change::new(Vec::from_iter(titles).join(". "));
+        .map(|(nodes, verb)| sentence!("{verb} {}", Sentence::nodes(layout.names(nodes))));
+    let mut change = Change::new(Sentence::join(titles, ". "));
     let overwritten = down
         .iter()
         .filter(|node| layout.nodes()[**node].replica_of.is_some());
@@ -130,9 +130,7 @@ fn confirm_shard(layout: &Layout, node: usize, change: &mut Change) {
     };
     let name = layout.name(node);
     let master = layout.name(master);
-    change.cautions.push(format!(
-        "{name} follows the node that has its old slots. If that is not {master}, the wait fails: rehearse again with a \
-         new list."
-    ));
+    change.cautions.push(sentence!("{} follows the node that has its old slots. If that is not {}, the wait fails: rehearse again with a \
+         new list.", Sentence::node(name), Sentence::node(master)));
     change.on(name, [Act::Wait(Fact::Follows(master.to_owned()))]);
 }

@@ -31,7 +31,7 @@ fn lacking(layout: &Layout, lacks: impl Fn(&Config) -> bool) -> Option<Vec<&str>
 }
 
 fn with_caution(mut change: Change, caution: &str) -> Change {
-    change.cautions.push(caution.to_owned());
+    change.cautions.push(caution.into());
     change
 }
 
@@ -105,12 +105,12 @@ pub(crate) fn masterauth(layout: &Layout) -> Option<Change> {
     }
     let password = quoted(password.as_deref().unwrap_or_default());
     let mut change = set_masterauth(layout, &refused, &layout.names(&running(layout)), &password);
-    "Set masterauth on all nodes".clone_into(&mut change.title);
+    change.title = "Set masterauth on all nodes".into();
     change.keeps.push("masterauth");
     let of_sync = "The simulation lacks the time of the first sync.";
     change
         .remarks
-        .extend((!refused.is_empty()).then(|| of_sync.to_owned()));
+        .extend((!refused.is_empty()).then(|| of_sync.into()));
     Some(with_caution(
         change,
         "The password is that of requirepass. If some nodes have a masteruser, it is that user's, and plan.sh sets \

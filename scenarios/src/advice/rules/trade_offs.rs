@@ -2,6 +2,7 @@
 //! `--what-helps` shows both sides.
 
 use redrill_node::Config;
+use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 
 use super::settings::{OF_ELECTIONS, OF_FILES};
@@ -146,7 +147,12 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
                 family: setting.name,
                 settings: vec![setting],
                 // The first is about the way.
-                cautions: change.cautions.into_iter().skip(1).collect(),
+                cautions: change
+                    .cautions
+                    .iter()
+                    .skip(1)
+                    .map(Sentence::in_drill)
+                    .collect(),
             })
         })
 }

@@ -3,7 +3,7 @@
 //! A live import has counted their keys. From a list we can only guess, and the commands count before they act.
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::{self, Keys};
 use super::returned_slots::Return;
@@ -81,18 +81,15 @@ pub(crate) fn find<'a>(imported: &'a Imported<'a>) -> Vec<Assignment<'a>> {
 }
 
 /// Why redrill cannot say who gets the slots, if several masters hide keys.
-pub(crate) fn obstacle(imported: &Imported<'_>) -> Option<String> {
+pub(crate) fn obstacle(imported: &Imported<'_>) -> Option<Sentence> {
     let counts = imported.known.unowned_keys.as_ref()?;
     let mut hiding = running_masters(imported);
     hiding.retain(|named| counts.hiding.contains(&named.node.id));
     let names: Vec<&str> = hiding.iter().map(|named| named.name.as_str()).collect();
     (names.len() > 1).then(|| {
-        format!(
-            "{} have keys in slots that they do not own, and do not show in which. Find the slots that each had in an \
+        sentence!("{} have keys in slots that they do not own, and do not show in which. Find the slots that each had in an \
              older list, and give them back with CLUSTER ADDSLOTS. Do not guess, and restart none of these nodes: a node \
-             that starts deletes its keys in the slots of others",
-            list(&names)
-        )
+             that starts deletes its keys in the slots of others", Sentence::nodes(&names))
     })
 }
 
@@ -137,14 +134,14 @@ fn likely_owner<'a>(
 
 impl Assignment<'_> {
     /// Completes "If ...". A dead master that the others have forgotten has no slots in their lists, but its files do.
-    pub(crate) fn condition(&self) -> Option<String> {
+    pub(crate) fn condition(&self) -> Option<Sentence> {
         let nodes = self.imported.nodes.iter();
         let dead = nodes.filter(|named| {
             named.is_lost && !named.is_added && (named.master.is_none() || named.lacks_shard)
         });
         let dead: Vec<&str> = dead.map(|named| named.name.as_str()).collect();
         (self.keys == Keys::Nowhere && !dead.is_empty())
-            .then(|| format!("{} cannot be started", list(&dead)))
+            .then(|| sentence!("{} cannot be started", Sentence::nodes(&dead)))
     }
 
     pub(crate) fn change(&self, layout: &Layout) -> Change {
@@ -179,10 +176,10 @@ impl Assignment<'_> {
         nodes.filter(|named| named.node.replica_of == Some(self.heir.node.id) && !named.is_lost)
     }
 
-    fn of_uncounted_replica(&self) -> Option<String> {
+    fn of_uncounted_replica(&self) -> Option<Sentence> {
         let (heir, replica) = (&self.heir.name, &self.own_replicas().next()?.name);
         self.imported.known.unowned_keys.is_none().then(|| {
-            format!("Compare INFO keyspace first: if {replica} has more keys than {heir}, send it SAVE and copy its file.")
+            sentence!("Compare INFO keyspace first: if {} has more keys than {}, send it SAVE and copy its file.", Sentence::node(replica), Sentence::node(heir))
         })
     }
 

@@ -150,11 +150,11 @@ impl Course<'_> {
             let repair = patient.repair(&sick);
             Some(WayOut {
                 step,
-                destroyed: sick.destroyed(),
+                destroyed: sick.destroyed().map(|lost| lost.in_drill()),
                 keeps_data: repair
                     .as_ref()
                     .is_some_and(|it| it.trial.destroyed().is_none()),
-                advice: repair.map(|it| patient.advice(&it.change, &it.trial)),
+                advice: repair.map(|it| patient.advice(&it.change, &it.trial).in_drill()),
             })
         });
         each.collect()
@@ -191,7 +191,8 @@ impl Course<'_> {
             .then(|| placement::back_to(&after, self.layout))
             .flatten();
         let Some(back) = back else {
-            return (!first.tasks.is_empty()).then(|| Ok(patient.advice(&first, &trial)));
+            return (!first.tasks.is_empty())
+                .then(|| Ok(patient.advice(&first, &trial).in_drill()));
         };
         let change = first.then(&back);
         let lost = |it: &Trial| it.summary.measures.as_ref().map(|it| it.lost_acked_writes);
@@ -200,7 +201,7 @@ impl Course<'_> {
             .filter(|it| lost(it) <= lost(&trial) && !it.summary.is_down());
         Some(
             tried
-                .map(|it| patient.advice(&change, &it))
+                .map(|it| patient.advice(&change, &it).in_drill())
                 .ok_or_else(|| "The masters are others than before".to_owned()),
         )
     }

@@ -120,7 +120,7 @@ fn destruction(
     }
     .destructive_step();
     let what = step.map_or_else(|| "This drill".to_owned(), |it| format!("Step {}", it + 1));
-    let data = markdown(&trial.destroyed().unwrap_or_default());
+    let data = markdown(&trial.destroyed().unwrap_or_default().in_drill());
     let assumed = if first.scenario.assumed().persistence {
         " The drill does not say what the nodes save, so they saved nothing."
     } else {

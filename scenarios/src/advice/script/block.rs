@@ -18,7 +18,7 @@ impl Shell<'_> {
         let steps = change.all_steps();
         let mut lines = Vec::new();
         for variable in self.variables(&steps)? {
-            let meaning = self.real_names.prose(&variable.meaning);
+            let meaning = variable.meaning.shown(&self.real_names);
             lines.extend(comment(&format!("Set {} to {meaning}.", variable.name)));
         }
         let mut writer = Lines::new(self);

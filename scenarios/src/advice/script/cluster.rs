@@ -57,7 +57,7 @@ impl Shell<'_> {
     pub(super) fn definitions(&self, variables: &IndexSet<Variable>, more: &str) -> String {
         let mut body = String::new();
         for Variable { name, meaning } in variables {
-            let meaning = quoted(&self.real_names.prose(meaning));
+            let meaning = quoted(&meaning.shown(&self.real_names));
             let words = [format!("needs {name} \"${{{name}-}}\""), meaning];
             for line in folded(words, COLUMNS - 2) {
                 let _ = writeln!(body, "  {line}");

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use redrill_node::SlotRange;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::text::wrapped;
 
 use super::cluster::one_word;
@@ -28,8 +29,8 @@ pub(super) fn folded_call(words: impl IntoIterator<Item = String>) -> String {
 }
 
 /// A sentence as arguments that each fit into a line.
-pub(super) fn sentence_words(shell: &Shell<'_>, sentence: &str) -> Vec<String> {
-    let text = wrapped(&shell.real_names.prose(sentence), PART_COLUMNS);
+pub(super) fn sentence_words(shell: &Shell<'_>, sentence: &Sentence) -> Vec<String> {
+    let text = wrapped(&sentence.shown(&shell.real_names), PART_COLUMNS);
     text.lines().map(quoted).collect()
 }
 
@@ -198,7 +199,7 @@ impl<'a> Lines<'a> {
     fn other_work(&mut self, label: &str, step: &Step) -> Result<Vec<String>, UnknownNode> {
         let work = self.shell.work(step)?;
         let name = format!("kubectl_{label}");
-        let told = |function: &str, sentence: &str| {
+        let told = |function: &str, sentence: &Sentence| {
             let mut words = sentence_words(self.shell, sentence);
             words[0].insert_str(0, &format!("{function} "));
             words
@@ -216,7 +217,7 @@ impl<'a> Lines<'a> {
         commands.extend(sentence.map(|words| words.join(" \\\n    ")));
         if let Some((edit, (set, _))) = work.edit.zip(self.shell.pod(self.shell.index(&step.node)?))
         {
-            let instead = format!(
+            let instead = sentence!(
                 "Helm or an operator owns {}. Put what the function {name} in this script changes into the values of the \
                  chart or into the resource of the operator, and apply that.",
                 set.name

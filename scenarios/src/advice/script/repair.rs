@@ -136,7 +136,7 @@ impl Shell<'_> {
             let of_act = act.steps(node).into_iter();
             steps.extend(of_act.map(|step| Numbered { number, step }));
         }
-        let title = format!("{}.", self.real_names.prose(&change.title));
+        let title = format!("{}.", change.title.shown(&self.real_names));
         let mut writer = Lines::new(self);
         let lines = writer.of_change(change, 0)?;
         let cluster = format!(
@@ -152,7 +152,7 @@ impl Shell<'_> {
         );
         let notes = change.cautions.iter().chain(&change.remarks);
         let notes: String = notes
-            .map(|note| script_comment(&self.real_names.prose(note)))
+            .map(|note| script_comment(&note.shown(&self.real_names)))
             .collect();
         Ok(format!(
             "#!/bin/sh\n{}{notes}{USAGE}\n{}",

@@ -2,6 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
+use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::measures::Exposure;
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::text::rough_time;
@@ -88,8 +89,11 @@ impl Application {
 
     /// # Errors
     /// Why the change has not worked.
-    pub(crate) fn result(&self, trials: &[Trial]) -> Result<Applied, String> {
-        let seen = trials.iter().map(worked).collect::<Result<Vec<_>, _>>()?;
+    pub(crate) fn result(&self, trials: &[Trial]) -> Result<Applied, Sentence> {
+        let seen = trials
+            .iter()
+            .map(|trial| worked(trial, &self.layout.real_names))
+            .collect::<Result<Vec<_>, _>>()?;
         let each = seen
             .iter()
             .map(|it| self.after(it))
@@ -97,7 +101,7 @@ impl Application {
             .map_err(|_| "it left a cluster that no drill can describe")?;
         let after = each.first().ok_or("it was interrupted")?;
         if each.iter().any(|it| it.text() != after.text()) {
-            return Err("the roles that it leaves differ from run to run".to_owned());
+            return Err("the roles that it leaves differ from run to run".into());
         }
         let most = |of: fn(&Seen) -> f64| seen.iter().map(|it| of(it)).fold(0.0, f64::max);
         let was_down = self
@@ -176,27 +180,28 @@ fn with_patches(mut layout: Layout, change: &Change) -> Result<Layout, String> {
     Ok(layout)
 }
 
-fn worked(trial: &Trial) -> Result<&Seen, String> {
+fn worked<'t>(trial: &'t Trial, names: &RealNames) -> Result<&'t Seen, Sentence> {
     let seen = trial.seen.as_ref().ok_or("its run did not finish")?;
     let broken = trial
-        .summary
-        .violations
-        .first()
-        .map(|it| format!("an invariant broke: {}", it.words));
+        .broken(names)
+        .map(|words| sentence!("an invariant broke: {}", words));
     let is_down = !unwritable(&seen.at_end, &seen.nodes).is_empty();
-    let down = is_down.then(|| "some slots took no writes after it".to_owned());
+    let down = is_down.then(|| "some slots took no writes after it".into());
     broken
-        .or_else(|| seen.obstacle.clone())
+        .or_else(|| trial.obstacle(names))
         .or(down)
         .or_else(|| chained_replica(seen))
         .map_or(Ok(seen), Err)
 }
 
 /// In Redis, a replica can stay with its old master after a failover.
-fn chained_replica(seen: &Seen) -> Option<String> {
+fn chained_replica(seen: &Seen) -> Option<Sentence> {
     let chained = seen.at_end.chained_replicas().next()?;
     let name = &seen.nodes[usize::from(chained)].name;
-    Some(format!("it left {name} as the replica of a replica"))
+    Some(sentence!(
+        "it left {} as the replica of a replica",
+        Sentence::node(name)
+    ))
 }
 
 fn settings(change: &Change) -> impl Iterator<Item = (&'static str, &str)> {

@@ -2,12 +2,14 @@
 
 pub(crate) mod apply;
 pub(crate) mod pod_keys;
+mod quotes;
 pub(crate) mod unknown_cases;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use litemap::LiteMap;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::measures::{Aftermath, Exposure, Measures, exposure, lost_unsaved};
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::summary::RunSummary;
@@ -17,11 +19,11 @@ use redrill_sim::log::supervised::{Happening, Supervised};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeInfo, Phase, Trace};
-use redrill_sim::words::list;
 use redrill_sim::{RunError, WorldKind};
 use toml::Value;
 
 use crate::advice::change::durations::seconds;
+use crate::advice::trial::quotes::Repetition;
 use crate::drill::written::{NewDrill, NewStep};
 use crate::layout::Layout;
 use crate::run::finished::FinishedRun;
@@ -41,6 +43,7 @@ pub(crate) struct Trial {
     pub(crate) summary: RunSummary,
     /// `None` if the cluster did not form, or the run was stopped.
     pub(crate) seen: Option<Seen>,
+    repetition: Arc<Repetition>,
 }
 
 #[derive(Clone, Debug)]
@@ -106,6 +109,7 @@ impl Trial {
         Ok(Self {
             summary,
             seen: seen.into_inner().flatten(),
+            repetition: Arc::new(Repetition::of(scenario)),
         })
     }
 
@@ -125,16 +129,16 @@ impl Trial {
     }
 
     /// What the run has destroyed, if that is more than the writes around a failure.
-    pub(crate) fn destroyed(&self) -> Option<String> {
+    pub(crate) fn destroyed(&self) -> Option<Sentence> {
         match self.seen.as_ref()?.loss {
             Loss::Shard => {
                 let shards = &self.summary.measures.as_ref()?.lost_shards;
-                Some(format!(
+                Some(sentence!(
                     "all keys of a shard ({}), on its replicas too",
-                    list(shards)
+                    Sentence::nodes(shards)
                 ))
             }
-            loss @ Loss::Unsaved { .. } => Some(format!(
+            loss @ Loss::Unsaved { .. } => Some(sentence!(
                 "all that a shard has not saved yet, which is {}",
                 loss.words()
             )),

@@ -4,8 +4,7 @@
 //! pods do, or it has restarted without its `nodes.conf`. `CLUSTER MYID` on each running node tells which. The two cases
 //! have different [repairs](repairs.md).
 
-use redrill_reports::diagnostics::codes;
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, codes, sentence};
 
 use super::master_down;
 use crate::diagnosis::outage::Reason;
@@ -15,8 +14,11 @@ use crate::import::facts::imported::Imported;
 pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     let is_replaced = |node: &usize| imported.is_displaced(*node);
     let mut replaced = imported.state.lost_owners().filter(is_replaced);
-    let names = list(&imported.names(replaced.clone()));
-    let sentence = format!("Another node answers at the old address of {names} (noaddr)");
+    let names = Sentence::nodes(imported.names(replaced.clone()));
+    let sentence = sentence!(
+        "Another node answers at the old address of {} (noaddr)",
+        names
+    );
     let unless = master_down::exceptions(imported, replaced.next()?);
     Some(Reason::new(codes::ADDRESS_REUSED, sentence, unless).in_drill())
 }

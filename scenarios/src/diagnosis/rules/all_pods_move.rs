@@ -5,10 +5,10 @@
 
 use std::path::PathBuf;
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes};
 
 /// `None` if it needs no repair and loses nothing.
-pub(crate) fn find(script: Option<PathBuf>, loss: Option<String>) -> Option<Diagnostic> {
+pub(crate) fn find(script: Option<PathBuf>, loss: Option<Sentence>) -> Option<Diagnostic> {
     let harm = if script.is_some() {
         "needs an operator"
     } else {

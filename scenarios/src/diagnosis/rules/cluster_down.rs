@@ -3,15 +3,15 @@
 //! The cluster of a drill is down before any failure. If a shard has no master, its repair must keep the best copy, and a
 //! drill does not show the copies. So there is no plan: repair the cluster with `redrill incident`, and rehearse it again.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
-use redrill_sim::dead_ends::no_takeover;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 
 use crate::diagnosis::phrases::down;
+use crate::diagnosis::rules::master_down::no_takeover;
 use crate::layout::Layout;
 
 /// `cause` is what a run of the drill has shown.
-pub(crate) fn diagnostic(layout: &Layout, cause: Option<&str>) -> Diagnostic {
-    let title = cause.unwrap_or("Masters do not answer at their addresses");
+pub(crate) fn diagnostic(layout: &Layout, cause: Option<Sentence>) -> Diagnostic {
+    let title = cause.unwrap_or_else(|| "Masters do not answer at their addresses".into());
     down(codes::CLUSTER_DOWN, title)
         .nodes(layout.names(&layout.all(|node| !layout.runs(node))))
         .consequence(IS_DOWN)
@@ -31,11 +31,15 @@ pub(crate) fn in_drill(layout: &Layout) -> Option<Diagnostic> {
     let state = layout.state();
     let cause = state.lost_owners().find_map(|master| {
         let why = no_takeover(&state.takeover(master).ok()?.err()?, |node| {
-            layout.name(node).to_owned()
+            layout.name(node)
         });
-        Some(format!("{} is down, and {why}", layout.name(master)))
+        Some(sentence!(
+            "{} is down, and {}",
+            Sentence::node(layout.name(master)),
+            why
+        ))
     })?;
-    Some(diagnostic(layout, Some(&cause)))
+    Some(diagnostic(layout, Some(cause)))
 }
 
 const IS_DOWN: &str = "The cluster is down now.";

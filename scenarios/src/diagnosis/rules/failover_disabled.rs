@@ -3,7 +3,7 @@
 //! The replicas that could take over have `cluster-replica-no-failover yes`. That may be on purpose, for example in a
 //! second data centre, or left over from an interrupted plan.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 use redrill_sim::judge::cluster_state::Unfit;
 use redrill_sim::succession::Refusal;
 
@@ -27,7 +27,7 @@ pub(crate) fn blamed(absence: &Absence<'_>) -> Vec<usize> {
 fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     problem(
         codes::FAILOVER_DISABLED,
-        format!(
+        sentence!(
             "cluster-replica-no-failover bars {} from elections",
             blamed.names()
         ),

@@ -4,7 +4,7 @@
 //! cluster does not know. An update does this to all nodes, and so does any patch of their StatefulSet. Move the shards to
 //! new nodes with volumes.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::phrases::{problem, some_of};
@@ -20,6 +20,6 @@ pub(crate) const WEAKNESS: Weakness = Weakness {
 fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     let names = some_of(&blamed.cluster.names_of(blamed.nodes));
     problem(codes::FILES_NOT_KEPT, "Nodes come back without their files")
-        .evidence([format!("No lasting volume has the files of {names}.")])
+        .evidence([sentence!("No lasting volume has the files of {}.", names)])
         .cautions([KEEP_RUNNING])
 }

@@ -3,7 +3,7 @@
 //! Without one host, at most half of the masters are left. No replica can then win an election, even if each shard has one
 //! elsewhere. Often a manual failover is enough to move a master. Two hosts are never enough.
 
-use redrill_reports::diagnostics::{Code, Diagnostic, codes};
+use redrill_reports::diagnostics::{Code, Diagnostic, codes, sentence};
 use redrill_sim::judge::cluster_state::Quorum;
 
 use crate::diagnosis::absence::Absence;
@@ -39,7 +39,8 @@ pub(super) fn blamed_at(level: Level, absence: &Absence<'_>) -> Vec<usize> {
 pub(super) fn describe_at(code: Code, level: Level, blamed: &Blamed<'_>) -> Diagnostic {
     let voters = blamed.cluster.state.owners().count();
     let (places, needed) = (blamed.by_place(level), Quorum::of(voters).needed());
-    problem(code, format!("Too many masters share a {}", level.word())).evidence([format!(
-        "{places} A failover needs {needed} of the {voters} masters."
+    problem(code, format!("Too many masters share a {}", level.word())).evidence([sentence!(
+        "{} A failover needs {needed} of the {voters} masters.",
+        places
     )])
 }

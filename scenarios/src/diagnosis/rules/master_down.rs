@@ -6,11 +6,13 @@
 //! An election takes a few seconds after the FAIL mark. If it takes longer, the replica may never have synced, its data may
 //! be too old, or it has `cluster-replica-no-failover yes`. Give `redrill incident` its log or the address of a node.
 
+use std::collections::BTreeSet;
+
 use redrill_node::NodeFlags;
-use redrill_reports::diagnostics::codes;
+use redrill_reports::diagnostics::{Sentence, codes, sentence};
 use redrill_reports::text::rough_time;
-use redrill_sim::dead_ends::no_takeover;
-use redrill_sim::judge::cluster_state::{Link, Process, Quorum, Role, State, Unfit};
+use redrill_sim::dead_ends;
+use redrill_sim::judge::cluster_state::{Link, Obstacle, Process, Quorum, Role, State, Unfit};
 use redrill_sim::succession::Refusal;
 
 use crate::diagnosis::outage::{Reason, Unless};
@@ -36,27 +38,38 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         .lost_owners()
         .filter(|master| seems_dead(imported, *master));
     let each = dead.map(|master| {
-        let name = |node: usize| imported.nodes[node].name.clone();
+        let name = |node: usize| imported.nodes[node].name.as_str();
         let why = match state.lack_of_heirs(master) {
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
-            Ok(None) | Err(_) => "no replica has taken over".to_owned(),
+            Ok(None) | Err(_) => "no replica has taken over".into(),
         };
         let fate = if is_loading(&imported.nodes[master], imported.known) {
             "is still loading its files"
         } else {
             "does not run"
         };
-        let sentence = format!("{} {fate}, and {why}", name(master));
+        let sentence = sentence!("{} {fate}, and {}", Sentence::node(name(master)), why);
         let mut reason = Reason::new(codes::MASTER_DOWN, sentence, exceptions(imported, master));
         if reason.unless.contains(&Unless::OneView) {
-            reason.head.title = format!("{subject} out of service, and no replica has taken over");
+            reason.head.title =
+                sentence!("{} out of service, and no replica has taken over", subject);
         } else if is_early {
-            reason.head.title = format!("{subject} out of service, and not replaced yet");
-            reason.head.cautions.push(WAIT.to_owned());
+            reason.head.title = sentence!("{} out of service, and not replaced yet", subject);
+            reason.head.cautions.push(WAIT.into());
         }
         reason.in_drill()
     });
     each.collect()
+}
+
+/// As [`dead_ends::no_takeover`], whose only words with nodes we must write ourselves.
+pub(super) fn no_takeover<'a>(obstacle: &Obstacle, name: impl Fn(usize) -> &'a str) -> Sentence {
+    let Obstacle::ReplicasUnfit(replicas) = obstacle else {
+        return dead_ends::no_takeover(obstacle, |node| name(node).to_owned()).into();
+    };
+    let names: BTreeSet<&str> = replicas.iter().map(|(replica, _)| name(*replica)).collect();
+    let verb = if names.len() == 1 { "does" } else { "do" };
+    sentence!("{} {verb} not take over", Sentence::nodes(names))
 }
 
 /// A lost master that hangs, or whose address another node has, is the subject of another rule.
@@ -114,37 +127,52 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
 }
 
 /// Such as `m1 and m2 are`.
-pub(super) fn lost_masters_are(imported: &Imported<'_>) -> String {
+pub(super) fn lost_masters_are(imported: &Imported<'_>) -> Sentence {
     let lost = imported.names(imported.state.lost_owners());
     some_of(&lost) + if lost.len() == 1 { " is" } else { " are" }
 }
 
 /// Why a replica does not take over, if the input shows that.
-pub(crate) fn why_unfit(imported: &Imported<'_>, replica: usize) -> Option<String> {
+pub(crate) fn why_unfit(imported: &Imported<'_>, replica: usize) -> Option<Sentence> {
     let name = &imported.nodes[replica].name;
     Some(match imported.state.unfit(replica).ok()?? {
         Unfit::Barred(Refusal::NotAllowed) => {
-            format!("{name} has cluster-replica-no-failover yes.")
+            sentence!(
+                "{} has cluster-replica-no-failover yes.",
+                Sentence::node(name)
+            )
         }
         Unfit::Barred(Refusal::NeverConnected) => {
-            format!("{name} has not synced since its start, so {FACTOR} bars it.")
+            sentence!(
+                "{} has not synced since its start, so {FACTOR} bars it.",
+                Sentence::node(name)
+            )
         }
         Unfit::Barred(Refusal::DataTooOld { age_us, limit_us }) => {
             let [age, limit] = [age_us, limit_us].map(|us| rough_time(us as f64 / 1000.0));
-            format!("The data of {name} are too old: {age}, and {FACTOR} allows {limit}.")
+            sentence!(
+                "The data of {} are too old: {age}, and {FACTOR} allows {limit}.",
+                Sentence::node(name)
+            )
         }
         Unfit::CutOff => {
-            format!("{name} is cut off from a majority of the masters. Check its cluster bus port.")
+            sentence!(
+                "{} is cut off from a majority of the masters. Check its cluster bus port.",
+                Sentence::node(name)
+            )
         }
         Unfit::Passive if imported.nodes[replica].is_forgotten => {
-            format!("The masters have forgotten {name}, so they must meet it before any election.")
+            sentence!(
+                "The masters have forgotten {}, so they must meet it before any election.",
+                Sentence::node(name)
+            )
         }
         Unfit::Lost | Unfit::Passive => return None,
     })
 }
 
 /// For a replica that lost its link long before its master fell silent.
-pub(crate) fn missed_writes(imported: &Imported<'_>, replica: usize) -> Option<String> {
+pub(crate) fn missed_writes(imported: &Imported<'_>, replica: usize) -> Option<Sentence> {
     let member = &imported.state.members[replica];
     let (Role::ReplicaOf(master), Ok(Link::Down { for_us })) = (member.role, member.link) else {
         return None;
@@ -153,7 +181,10 @@ pub(crate) fn missed_writes(imported: &Imported<'_>, replica: usize) -> Option<S
     let missed_ms = (for_us.ok()? / 1000).saturating_sub(silent_ms);
     let (name, time) = (&imported.nodes[replica].name, rough_time(missed_ms as f64));
     (missed_ms > NOISE_MS).then(|| {
-        format!("{name} has had no link for long, so its promotion loses up to {time} of writes.")
+        sentence!(
+            "{} has had no link for long, so its promotion loses up to {time} of writes.",
+            Sentence::node(name)
+        )
     })
 }
 

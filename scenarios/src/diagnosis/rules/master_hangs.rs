@@ -3,9 +3,8 @@
 //! Connections to a node open, but it does not answer. Its process exists: it is stopped, swaps, waits for its disk, or
 //! runs a slow command. It still has its keys in memory, so look at the process before you promote a replica.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Process;
-use redrill_sim::words::list;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{some_of, warning};
@@ -21,8 +20,8 @@ fn hanging_masters<'a>(imported: &'a Imported<'_>) -> Option<Vec<&'a str>> {
     (!names.is_empty()).then_some(names)
 }
 
-fn title(names: &[&str]) -> String {
-    format!(
+fn title(names: &[&str]) -> Sentence {
+    sentence!(
         "Connections to {} open, but no answer comes",
         some_of(names)
     )
@@ -38,11 +37,11 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
 }
 
 /// They have their keys, and a repair would make them delete these.
-pub(crate) fn way_out(imported: &Imported<'_>) -> Option<String> {
-    Some(format!(
+pub(crate) fn way_out(imported: &Imported<'_>) -> Option<Sentence> {
+    Some(sentence!(
         "Look at the process of {} first: it may be stopped (kill -CONT), swap, or wait for its disk. It still has \
          its keys in memory. If it cannot continue, end it, and ask redrill again",
-        list(&hanging_masters(imported)?)
+        Sentence::nodes(hanging_masters(imported)?)
     ))
 }
 

@@ -3,7 +3,7 @@
 //! A master has started later than its replica, has loaded no key, and has far fewer than other masters. It has probably restarted
 //! without its data before a failover, and its replica has copied that. Its log decides it. Only a backup then has the keys.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_reports::text::counted;
 
 use crate::diagnosis::phrases::warning;
@@ -48,7 +48,10 @@ pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnosti
     };
     let found = warning(
         codes::RESTARTED_EMPTY,
-        format!("Suspect: {name} has restarted without its data"),
+        sentence!(
+            "Suspect: {} has restarted without its data",
+            Sentence::node(name)
+        ),
     )
     .nodes([name])
     .evidence([evidence])

@@ -5,7 +5,7 @@
 //! one replica less than the old one. So a shard needs one more replica than this setting. A lower value trades the outage
 //! for more lost writes in a partition.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_sim::judge::cluster_state::{Role, Settings, State, Stop};
 
 use crate::diagnosis::absence::Absence;
@@ -61,7 +61,7 @@ pub(crate) fn reason(cluster: &Cluster<'_>) -> Option<Reason> {
     } else {
         ("refuse", "they have")
     };
-    let sentence = format!(
+    let sentence = sentence!(
         "{} {refuse} writes, because min-replicas-to-write is {value} and {have} fewer replicas in sync",
         some_of(&names)
     );
@@ -83,7 +83,7 @@ pub(crate) fn soon(cluster: &Cluster<'_>) -> Option<Diagnostic> {
         .state
         .without((0..cluster.names.len()).filter(is_away));
     let names = cluster.names_of(&refusing(&later));
-    let title = format!(
+    let title = sentence!(
         "If no replica returns, min-replicas-to-write will stop the writes of {}",
         some_of(&names)
     );
@@ -113,8 +113,8 @@ fn exception(state: &State, master: usize) -> Option<Unless> {
 }
 
 /// For an outage without a tried repair.
-pub(crate) fn way_out(state: &State) -> Option<String> {
-    (!refusing(state).is_empty()).then(|| WAY_OUT.to_owned())
+pub(crate) fn way_out(state: &State) -> Option<Sentence> {
+    (!refusing(state).is_empty()).then(|| WAY_OUT.into())
 }
 
 /// For a master that the input does not name.

@@ -4,12 +4,11 @@
 //! cluster looks healthy although the replica has no data. Set `masterauth` on the masters too: each becomes a replica
 //! after a failover.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::{some_of, warning};
+use crate::diagnosis::phrases::{some_of, warning, with_commas};
 use crate::drill::Condition;
 use crate::import::facts::chosen_settings::ChosenSettings;
 use crate::import::facts::imported::Imported;
@@ -26,9 +25,9 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
     let mut found = with_condition(cluster, &[(Condition::NoMasterauth, fact)]);
     let nodes = cluster.without_password.clone();
     if !nodes.is_empty() {
-        let sentence = format!(
+        let sentence = sentence!(
             "After a failover, {} cannot sync again: masterauth is missing or wrong there",
-            list(&nodes)
+            Sentence::nodes(&nodes)
         );
         found.push(Damage { nodes, sentence });
     }
@@ -39,9 +38,9 @@ pub(crate) fn in_settings(imported: &Imported<'_>) -> Option<Diagnostic> {
     let nodes = imported.nodes.iter();
     let refused = nodes.filter(|named| named.condition == Some(Condition::NoMasterauth));
     let names: Vec<_> = refused.map(|named| named.name.as_str()).collect();
-    let evidence = format!(
+    let evidence = sentence!(
         "So these replicas cannot log in to their masters, and have no data: {}.",
-        names.join(", ")
+        with_commas(&names)
     );
     let mut missing = warning(
         codes::MISSING_MASTERAUTH,
@@ -67,9 +66,9 @@ pub(crate) fn replicas_without_login(settings: &ChosenSettings<'_>) -> Option<Di
         .filter(|named| settings.is_locked_out(named))
         .map(|named| named.name.as_str())
         .collect();
-    let title = format!(
+    let title = sentence!(
         "These replicas lack the right masterauth: {}",
-        names.join(", ")
+        with_commas(&names)
     );
     (!names.is_empty()).then(|| {
         warning(codes::MISSING_MASTERAUTH, title)
@@ -85,7 +84,7 @@ pub(crate) fn replicas_without_login(settings: &ChosenSettings<'_>) -> Option<Di
 /// redrill never asks a server for its passwords, so it can only suspect this.
 pub(crate) fn suspected(imported: &Imported<'_>) -> Option<Diagnostic> {
     let lacking = imported.names_if(|named| named.condition == Some(Condition::Empty))?;
-    let title = format!(
+    let title = sentence!(
         "Suspect: the right masterauth is missing on {}",
         some_of(&lacking)
     );

@@ -15,5 +15,5 @@ pub(crate) const WEAKNESS: Weakness = Weakness {
 
 fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     problem(codes::NEVER_ENDS, "An update or a drain does not end")
-        .evidence(blamed.of_runs(|harm| harm.unfinished))
+        .evidence(blamed.of_runs(|harm| harm.unfinished.as_ref()))
 }

@@ -7,7 +7,7 @@
 //! starts with `appendonly yes` and without that file is empty. For a cache that may lose its keys, rehearse with only a
 //! limit on `outage`.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::phrases::problem;
@@ -20,6 +20,6 @@ pub(crate) const WEAKNESS: Weakness = Weakness {
 fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     problem(
         codes::NO_APPEND_ONLY_FILE,
-        format!("appendonly is off on {}", blamed.names()),
+        sentence!("appendonly is off on {}", blamed.names()),
     )
 }

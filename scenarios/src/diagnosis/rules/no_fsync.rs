@@ -3,7 +3,7 @@
 //! With `appendfsync no`, Linux decides when writes reach the disk, which takes up to 30 s. They are lost if the host loses
 //! power and no replica takes over.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::phrases::problem;
@@ -16,6 +16,6 @@ pub(crate) const WEAKNESS: Weakness = Weakness {
 fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     problem(
         codes::NO_FSYNC,
-        format!("appendfsync is no on {}", blamed.names()),
+        sentence!("appendfsync is no on {}", blamed.names()),
     )
 }

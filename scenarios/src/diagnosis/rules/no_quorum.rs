@@ -7,10 +7,8 @@
 //! a master that starts without its data makes its replicas delete theirs. Use the script of the [repair](repairs.md),
 //! which counts the keys first.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
-use redrill_sim::dead_ends::no_takeover;
+use redrill_reports::diagnostics::{Diagnostic, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::{Obstacle, Quorum};
-use redrill_sim::words::list;
 
 use super::master_down;
 use crate::diagnosis::outage::Reason;
@@ -30,10 +28,10 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
             && !is_loading(&imported.nodes[master], imported.known)
     });
     let act = if are_dead { "run" } else { "vote" };
-    let why = no_takeover(&obstacle, |node| imported.nodes[node].name.clone());
+    let why = master_down::no_takeover(&obstacle, |node| &imported.nodes[node].name);
     Some(Reason {
         head: head(imported, quorum),
-        sentence: format!("{} {verb} not {act}, and {why}", list(&lost)),
+        sentence: sentence!("{} {verb} not {act}, and {}", Sentence::nodes(&lost), why),
         unless: master_down::exceptions(imported, master),
         is_in_drill: true,
     })
@@ -44,8 +42,11 @@ fn head(imported: &Imported<'_>, quorum: Quorum) -> Diagnostic {
     if let Some([only]) = imported.names_if(|named| !named.is_lost).as_deref()
         && imported.nodes.len() > 2
     {
-        return down(codes::NO_QUORUM, format!("{only} reaches no other node"))
-            .evidence(["They are down or have new addresses, or this node is cut off."]);
+        return down(
+            codes::NO_QUORUM,
+            sentence!("{} reaches no other node", Sentence::node(only)),
+        )
+        .evidence(["They are down or have new addresses, or this node is cut off."]);
     }
     let voters = quorum.voters;
     let votes = if quorum.allows_failovers() {
@@ -59,7 +60,7 @@ fn head(imported: &Imported<'_>, quorum: Quorum) -> Diagnostic {
     let subject = master_down::lost_masters_are(imported);
     down(
         codes::NO_QUORUM,
-        format!("{subject} unreachable, so a failover has no quorum"),
+        sentence!("{} unreachable, so a failover has no quorum", subject),
     )
     .evidence([votes])
 }

@@ -3,7 +3,7 @@
 //! A master has no replica, so its slots are down whenever it is. Its files are the only other copy of its keys. Do not count
 //! on the spare replica of another master: it may never migrate to a master that has had no replica.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 use redrill_sim::judge::cluster_state::Obstacle;
 
 use crate::diagnosis::absence::Absence;
@@ -27,6 +27,6 @@ fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     }
     problem(
         codes::NO_REPLICA,
-        format!("There is no replica for {}", blamed.names()),
+        sentence!("There is no replica for {}", blamed.names()),
     )
 }

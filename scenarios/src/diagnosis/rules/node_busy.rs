@@ -4,7 +4,7 @@
 //! cluster bus, so no failover follows. `SCRIPT KILL` or `FUNCTION KILL` ends a script that has not written yet. Otherwise only
 //! `SHUTDOWN NOSAVE` does, which loses what is neither saved nor replicated.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Refusal;
 
 use crate::diagnosis::replies::Replies;
@@ -19,10 +19,10 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
         |answers| answers.is_busy,
     )?;
     let mut nodes = replies.imported.iter().flat_map(|imported| &imported.nodes);
-    let first = nodes.find(|named| found.nodes.contains(&named.name));
-    let step = format!(
+    let first = nodes.find(|named| found.nodes.contains(&Sentence::node(&named.name)));
+    let step = sentence!(
         "Send SCRIPT KILL or FUNCTION KILL to {}",
-        first.map_or("that node".to_owned(), |named| named.with_address())
+        first.map_or("that node".into(), |named| named.with_address())
     );
     Some(
         found

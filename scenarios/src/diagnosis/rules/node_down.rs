@@ -3,7 +3,7 @@
 //! A node does not run. If it is the only replica of a master, that shard has no failover. A replica that starts overwrites
 //! its files with the data of its master, so the script first checks that the master has keys.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Obstacle;
 
 use crate::diagnosis::cluster::Cluster;
@@ -33,13 +33,17 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
 }
 
 /// That the assumed master lacks a replica is true whichever shard the node had.
-pub(crate) fn former_master(cluster: &Cluster<'_>, node: usize, master: usize) -> String {
-    let down = format!(
+pub(crate) fn former_master(cluster: &Cluster<'_>, node: usize, master: usize) -> Sentence {
+    let down = sentence!(
         "{}, probably a former master, is down; its shard is unknown",
-        cluster.names[node]
+        Sentence::node(&cluster.names[node])
     );
     if cluster.state.lack_of_heirs(master) == Ok(Some(Obstacle::ReplicasLost)) {
-        format!("{} has no replica. {down}", cluster.names[master])
+        sentence!(
+            "{} has no replica. {}",
+            Sentence::node(&cluster.names[master]),
+            down
+        )
     } else {
         down
     }
@@ -57,12 +61,12 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
 }
 
 /// For the dead replicas of masters that have restarted since.
-pub(crate) fn newer_files(imported: &Imported<'_>) -> Option<String> {
+pub(crate) fn newer_files(imported: &Imported<'_>) -> Option<Sentence> {
     let replicas = imported.names_if(|named| {
         let master = named.node.replica_of.filter(|_| named.is_lost);
         master.is_some_and(|master| imported.known.may_have_gone_back(master, named.node.id))
     })?;
-    Some(format!(
+    Some(sentence!(
         "Copy the files of {} before a start overwrites them: the master has restarted since, and may have lost writes that they have.",
         some_of(&replicas)
     ))

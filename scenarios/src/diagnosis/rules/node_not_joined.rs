@@ -8,7 +8,7 @@
 //! [remedies](remedies.md) forget old ids, and join such nodes.
 
 use redrill_node::{NodeFlags, SavedNode};
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_reports::text::counted;
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
@@ -83,10 +83,10 @@ fn addresses<'a>(nodes: impl IntoIterator<Item = &'a LoneNode>) -> Vec<&'a str> 
     nodes.map(|lone| lone.address.as_str()).collect()
 }
 
-fn do_not_meet(nodes: &[LoneNode]) -> Option<String> {
+fn do_not_meet(nodes: &[LoneNode]) -> Option<Sentence> {
     let holders = addresses(nodes.iter().filter(|lone| lone.keys() != Some(0)));
     (!holders.is_empty()).then(|| {
-        format!(
+        sentence!(
             "Do not send FLUSHALL or CLUSTER MEET by hand: {} may have the best copy of a shard.",
             some_of(&holders)
         )
@@ -99,13 +99,13 @@ pub(crate) fn lone(imported: &Imported<'_>) -> Option<Diagnostic> {
     let title = match &addresses(all)[..] {
         [] => return None,
         _ if imported.known.is_partial() => return None,
-        [address] => format!("The node at {address} is no member of this cluster"),
-        several => format!("{} are no members of this cluster", some_of(several)),
+        [address] => sentence!("The node at {address} is no member of this cluster"),
+        several => sentence!("{} are no members of this cluster", some_of(several)),
     };
     let is_whole = !imported.has_lost_master() && imported.unowned_slots().is_empty();
     let line = |lone: &LoneNode| {
         let obstacle = is_whole.then(|| why_no_replica(imported, lone)).flatten();
-        format!("{}.{}", keys_of(lone), obstacle.unwrap_or_default())
+        sentence!("{}.{}", keys_of(lone), obstacle.unwrap_or_default())
     };
     let found = warning(codes::NODE_NOT_JOINED, title)
         .nodes(addresses(all))
@@ -115,19 +115,25 @@ pub(crate) fn lone(imported: &Imported<'_>) -> Option<Diagnostic> {
     Some(found)
 }
 
-fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<String> {
+fn why_no_replica(imported: &Imported<'_>, lone: &LoneNode) -> Option<Sentence> {
     let Use::None(reason) = imported.use_of(lone) else {
         return None;
     };
     let why = match reason {
         Reason::NotCounted => return None,
-        Reason::HasReplicas => "A replica still copies it".to_owned(),
-        Reason::FitsNoShard => "They are not those of one shard".to_owned(),
+        Reason::HasReplicas => "A replica still copies it".into(),
+        Reason::FitsNoShard => "They are not those of one shard".into(),
         Reason::HasMoreKeysThan(master) => {
-            format!("Their master {} has far fewer", imported.nodes[master].name)
+            sentence!(
+                "Their master {} has far fewer",
+                Sentence::node(&imported.nodes[master].name)
+            )
         }
     };
-    Some(format!(" {why}, so redrill has no safe way to join it."))
+    Some(sentence!(
+        " {}, so redrill has no safe way to join it.",
+        why
+    ))
 }
 
 /// The outage of a cluster in which no node knows another one.

@@ -4,7 +4,7 @@
 //! `disconnected` a missing connection on the cluster bus. One list cannot show which side is cut off.
 
 use redrill_node::NodeFlags;
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, Severity, codes, sentence};
 use redrill_reports::text::rough_time;
 
 use crate::diagnosis::phrases::{some_of, warning};
@@ -78,7 +78,7 @@ pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
             .flatten()
             .filter(|ms| *ms >= 1000)
             .map(|ms| format!(", and no answer for at least {}", rough_time(ms as f64)));
-        let title = format!(
+        let title = sentence!(
             "{}: {}{}",
             names(&|_| true),
             silence.words(),
@@ -92,9 +92,10 @@ pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
                 && !lost_nodes::is_known_to_run(named, imported.known)
         });
         if !doubtful.is_empty() {
-            let consequence = format!(
-                "The results assume that this passes. Otherwise the slots of {doubtful} are down until a replica \
-                 takes over, and other failovers have fewer votes."
+            let consequence = sentence!(
+                "The results assume that this passes. Otherwise the slots of {} are down until a replica \
+                 takes over, and other failovers have fewer votes.",
+                doubtful
             );
             silent = silent
                 .consequence(consequence)
@@ -107,8 +108,9 @@ pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
         // A part of a list gets no diagnosis, but it proves this much.
         if imported.known.is_partial() && !owners.is_empty() {
             silent.severity = Severity::Down;
-            silent = silent.consequence(format!(
-                "In this list, no replica has taken over the slots of {owners}."
+            silent = silent.consequence(sentence!(
+                "In this list, no replica has taken over the slots of {}.",
+                owners
             ));
         }
         warnings.push(silent);

@@ -6,10 +6,9 @@
 
 use indexmap::IndexSet;
 use redrill_node::NodeFlags;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::judge::cluster_state::{Role, State, Stop, Unfit};
-use redrill_sim::words::list;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{MOST_NAMED, problem, some_of, warning};
@@ -76,7 +75,7 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
         .collect();
     let mut warning = warning(
         codes::NODES_DISAGREE,
-        format!("The lists disagree: {}", sentence(imported, first)),
+        sentence!("The lists disagree: {}", sentence(imported, first)),
     )
     .nodes(names)
     .evidence(
@@ -109,9 +108,9 @@ fn cut_off(nodes: &[NamedNode], known: &RealCluster) -> Option<Diagnostic> {
         .iter()
         .filter(|named| named.has(NodeFlags::PFAIL) && is_known_to_run(named, known));
     let names: Vec<_> = running.map(|named| &named.name).collect();
-    let title = format!(
+    let title = sentence!(
         "The node that printed the list cannot reach {} (fail?), although they answer or their pods are ready",
-        list(&names)
+        Sentence::nodes(&names)
     );
     (!names.is_empty()).then(|| {
         warning(codes::NODES_DISAGREE, title)
@@ -133,7 +132,7 @@ fn without_votes(imported: &Imported<'_>) -> Option<Diagnostic> {
     let names = imported.names(replicas.filter(|replica| {
         state.unfit(*replica) == Ok(Some(Unfit::CutOff)) || imported.nodes[*replica].is_forgotten
     }));
-    let title = format!(
+    let title = sentence!(
         "{} cannot get the votes of a majority of the masters, and so cannot take over",
         some_of(&names)
     );
@@ -171,13 +170,13 @@ fn of_check(known: &RealCluster) -> Option<Diagnostic> {
 }
 
 /// Without a full stop.
-fn sentence(imported: &Imported<'_>, found: &Disagreement) -> String {
+fn sentence(imported: &Imported<'_>, found: &Disagreement) -> Sentence {
     let [subjects, observers] = [&found.subjects, &found.observers]
         .map(|witnesses| some_of(&imported.names(witnesses.iter().copied())));
     let observers = if found.is_unanimous {
-        "the other nodes"
+        "the other nodes".into()
     } else {
-        &observers
+        observers
     };
     let run = if found.subjects.len() == 1 {
         "runs"
@@ -186,20 +185,34 @@ fn sentence(imported: &Imported<'_>, found: &Disagreement) -> String {
     };
     match found.mistake {
         Mistake::Unreachable => {
-            format!("{subjects} {run}, but cannot be reached by {observers}")
+            sentence!("{} {run}, but cannot be reached by {}", subjects, observers)
         }
         Mistake::Unknown => {
-            format!("{subjects} {run}, but cannot be found in the list of {observers}")
+            sentence!(
+                "{} {run}, but cannot be found in the list of {}",
+                subjects,
+                observers
+            )
         }
-        Mistake::Slots => format!(
-            "{subjects} owns {}, but not according to {observers}",
-            describe_slots(&found.slots.ranges())
+        Mistake::Slots => sentence!(
+            "{} owns {}, but not according to {}",
+            subjects,
+            describe_slots(&found.slots.ranges()),
+            observers
         ),
         Mistake::Disconnected => {
-            format!("{subjects} {run}, but without a link from {observers} (disconnected)")
+            sentence!(
+                "{} {run}, but without a link from {} (disconnected)",
+                subjects,
+                observers
+            )
         }
         Mistake::Role => {
-            format!("{subjects} {run} in another role or shard according to {observers}")
+            sentence!(
+                "{} {run} in another role or shard according to {}",
+                subjects,
+                observers
+            )
         }
     }
 }

@@ -3,7 +3,7 @@
 //! A failure has no result, because its steps could not finish or you pressed Ctrl-C. That says nothing about whether it is
 //! harmless.
 
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, Severity, codes, sentence};
 use redrill_reports::rehearsal::{Effect, Loss, Rehearsal, Rehearsed, Stop};
 
 pub(crate) fn find(rehearsal: &Rehearsal) -> Option<Diagnostic> {
@@ -14,9 +14,9 @@ pub(crate) fn find(rehearsal: &Rehearsal) -> Option<Diagnostic> {
             && !stop.stays_down()
     };
     let title = if rehearsal.is_interrupted {
-        "Interrupted: runs, failures or the plan are missing".to_owned()
+        "Interrupted: runs, failures or the plan are missing".into()
     } else {
-        format!(
+        sentence!(
             "The result is unknown if {}",
             rehearsal.failures.iter().find(is_unknown)?.name
         )

@@ -5,7 +5,7 @@
 //! `redis-cli --cluster fix`, which may also move the keys back to their old master.
 
 use redrill_node::SlotSet;
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
@@ -29,9 +29,10 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
         .zip(&cluster.troubles)
         .filter_map(|(name, trouble)| {
             let slots: Vec<_> = trouble.importing.iter().map(ToString::to_string).collect();
-            let sentence = format!(
-                "The migration of slot {} to {name} is not finished",
-                list(&slots)
+            let sentence = sentence!(
+                "The migration of slot {} to {} is not finished",
+                list(&slots),
+                Sentence::node(name)
             );
             (!slots.is_empty()).then(|| Damage {
                 nodes: vec![name],
@@ -66,7 +67,7 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
         .flat_map(|named| &named.node.migrating);
     let mut targets = targets.map(|(_, target)| imported.find(*target));
     let lacks_target = targets.any(|target| target.is_none_or(|target| target.is_lost));
-    let title = format!(
+    let title = sentence!(
         "A migration is not finished: {} open on {}",
         describe_slots(&slots.ranges()) + if slots.len() == 1 { " is" } else { " are" },
         some_of(&names)

@@ -3,7 +3,7 @@
 //! A failure kept the cluster down or lost data, and neither the placement nor a known setting explains it. The page of the
 //! rehearsal links to the report of that run.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, Sentence, codes, sentence};
 
 use crate::diagnosis::harm::{Blamed, Weakness};
 use crate::diagnosis::phrases::problem;
@@ -20,8 +20,8 @@ fn describe(blamed: &Blamed<'_>) -> Diagnostic {
         } else {
             "loses data"
         };
-        format!("The cluster {what} if {}", harm.name)
+        sentence!("The cluster {what} if {}", harm.name)
     });
-    problem(codes::OTHER_HARM, first.collect::<String>())
-        .evidence(blamed.of_runs(|harm| harm.explanation))
+    problem(codes::OTHER_HARM, Sentence::join(first, ""))
+        .evidence(blamed.of_runs(|harm| harm.explanation.as_ref()))
 }

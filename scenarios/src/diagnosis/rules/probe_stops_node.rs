@@ -18,5 +18,5 @@ fn describe(blamed: &Blamed<'_>) -> Diagnostic {
         codes::PROBE_STOPS_NODE,
         "A probe stops nodes that would recover",
     )
-    .evidence(blamed.of_runs(|harm| harm.stop_by_probe))
+    .evidence(blamed.of_runs(|harm| harm.stop_by_probe.as_ref()))
 }

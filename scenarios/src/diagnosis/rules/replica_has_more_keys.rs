@@ -4,7 +4,7 @@
 //! data, or has dropped keys without telling the replica, for example when it lost slots. The next full resync deletes these
 //! keys. After a restart of the master, it begins within seconds. Save the data of the replica at once.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_reports::text::counted;
 
 use crate::diagnosis::replies::Pair;
@@ -28,18 +28,22 @@ pub(crate) fn find(pair: &Pair<'_>) -> Option<Diagnostic> {
     } else {
         of_master.keys()? / 10
     };
-    let title = format!(
-        "{replica} has {} more than its master {master}",
-        counted(more, "key")
+    let title = sentence!(
+        "{} has {} more than its master {}",
+        Sentence::node(replica),
+        counted(more, "key"),
+        Sentence::node(master)
     );
     (more > explained).then(|| {
         Diagnostic::new(Severity::Problem, codes::REPLICA_HAS_MORE_KEYS, title)
             .nodes([replica, master])
-            .cautions([format!(
-                "The next full resync deletes them. Do not restart or reconnect {replica}."
+            .cautions([sentence!(
+                "The next full resync deletes them. Do not restart or reconnect {}.",
+                Sentence::node(replica)
             )])
-            .next(NextStep::new(format!(
-                "Send SAVE to {replica} at once, and copy its file"
+            .next(NextStep::new(sentence!(
+                "Send SAVE to {} at once, and copy its file",
+                Sentence::node(replica)
             )))
     })
 }

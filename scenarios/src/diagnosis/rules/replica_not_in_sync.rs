@@ -6,7 +6,7 @@
 //! In a resync loop, the writes during a full sync exceed `client-output-buffer-limit`, and the master drops the replica. If
 //! `INFO` or the log of the master shows that, there is a [remedy](remedies.md#end-a-resync-loop). With Redis 7.0, only the log does.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_sim::judge::cluster_state::Link;
 
 use crate::diagnosis::cluster::Cluster;
@@ -44,12 +44,12 @@ pub(crate) fn without_link(imported: &Imported<'_>) -> Option<Diagnostic> {
             && known.has_logged(named.node.id, Logged::PasswordRefused)
     };
     let names = imported.names_if(|named| link_is_up(named) == Some(false) || is_refused(named))?;
-    let title = format!("No connection to the master: {}", some_of(&names));
+    let title = sentence!("No connection to the master: {}", some_of(&names));
     let mut found = warning(codes::REPLICA_NOT_IN_SYNC, title)
         .nodes(names)
         .cautions(early_takeover(imported));
     found.consequence = imported.names_if(is_refused).map(|refused| {
-        format!(
+        sentence!(
             "The log of {} shows that the master refuses its masterauth.",
             some_of(&refused)
         )
@@ -61,21 +61,19 @@ pub(crate) fn loops(imported: &Imported<'_>) -> impl Iterator<Item = Diagnostic>
     resync_loops::find(imported).into_iter().map(|found| {
         let master = &imported.nodes[found.master].name;
         let evidence = match found.counters {
-            Some(Counters { drops, full_syncs }) => format!(
-                "Since its start, {master} has begun {full_syncs} full syncs, and dropped {drops} clients"
-            ),
-            None => format!("The log of {master} shows that it drops a replica again and again"),
+            Some(Counters { drops, full_syncs }) => sentence!("Since its start, {} has begun {full_syncs} full syncs, and dropped {drops} clients", Sentence::node(master)),
+            None => sentence!("The log of {} shows that it drops a replica again and again", Sentence::node(master)),
         };
         let replicas = imported.names(found.replicas);
-        let title = format!("The full sync from {master} begins again and again");
+        let title = sentence!("The full sync from {} begins again and again", Sentence::node(master));
         warning(codes::REPLICA_NOT_IN_SYNC, title)
             .nodes(replicas)
-            .consequence(format!("{evidence} at client-output-buffer-limit."))
+            .consequence(sentence!("{} at client-output-buffer-limit.", evidence))
     })
 }
 
 /// A drill has the lasting state, in which the data of such a replica are too old for an election.
-fn early_takeover(imported: &Imported<'_>) -> Option<String> {
+fn early_takeover(imported: &Imported<'_>) -> Option<Sentence> {
     let state = &imported.state;
     let running = state
         .owners()
@@ -84,7 +82,7 @@ fn early_takeover(imported: &Imported<'_>) -> Option<String> {
         .flat_map(|master| state.candidates(master))
         .filter(|replica| matches!(state.members[*replica].link, Ok(Link::Down { .. })));
     let names = imported.names(stale);
-    (!names.is_empty()).then(|| format!("While cluster-replica-validity-factor allows it, {} may still take over, and lose all writes since the link broke. Runs show only the time after that.", some_of(&names)))
+    (!names.is_empty()).then(|| sentence!("While cluster-replica-validity-factor allows it, {} may still take over, and lose all writes since the link broke. Runs show only the time after that.", some_of(&names)))
 }
 
 /// A replica that the list names gets its state in the drill instead.

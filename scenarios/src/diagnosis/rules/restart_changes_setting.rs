@@ -3,9 +3,8 @@
 //! The nodes run with another value than their file or command line has, usually after a `CONFIG SET`. For `appendonly`,
 //! `save` and passwords, the next restart can lose data. The plan keeps the value that runs.
 
-use redrill_reports::diagnostics::{Diagnostic, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, Sentence, Severity, codes, sentence};
 use redrill_sim::scenario::passwords;
-use redrill_sim::words::list;
 use tiny_sort::stable::sort_by_key;
 
 use crate::diagnosis::cluster::Cluster;
@@ -41,9 +40,9 @@ fn of_restart(cluster: &Cluster<'_>, difference: &Difference) -> Diagnostic {
     } = difference;
     let names = cluster.names_of(nodes);
     let nodes = match nodes.len() {
-        count if count == cluster.names.len() => "all nodes".to_owned(),
-        count if count > MOST_NAMED => format!("{count} nodes"),
-        _ => list(&names),
+        count if count == cluster.names.len() => "all nodes".into(),
+        count if count > MOST_NAMED => sentence!("{count} nodes"),
+        _ => Sentence::nodes(&names),
     };
     let source = cluster
         .source_of_changes
@@ -51,16 +50,22 @@ fn of_restart(cluster: &Cluster<'_>, difference: &Difference) -> Diagnostic {
         .unwrap_or("[next-start]");
     let change = match passwords::is_directive(directive) {
         true if next.is_empty() => {
-            format!("A restart leaves {nodes} without {directive}: it is not in {source}")
+            sentence!(
+                "A restart leaves {} without {directive}: it is not in {source}",
+                nodes
+            )
         }
-        true if *directive == "masterauth" => format!(
-            "After a restart, {nodes} cannot log in to a master: {source} has another masterauth or masteruser than the one that works"
+        true if *directive == "masterauth" => sentence!(
+            "After a restart, {} cannot log in to a master: {source} has another masterauth or masteruser than the one that works",
+            nodes
         ),
-        true => format!(
-            "A restart changes {directive} on {nodes}: {source} has another password than the running one"
+        true => sentence!(
+            "A restart changes {directive} on {}: {source} has another password than the running one",
+            nodes
         ),
-        false => format!(
-            "A restart changes {directive} on {nodes}: it is \"{running}\" now, but \"{next}\" in {source}"
+        false => sentence!(
+            "A restart changes {directive} on {}: it is \"{running}\" now, but \"{next}\" in {source}",
+            nodes
         ),
     };
     let severity = if DANGEROUS.contains(directive) {

@@ -4,7 +4,7 @@
 //! for snapshots, only with save points and `stop-writes-on-bgsave-error yes`. No failover follows, because it still
 //! answers. Check the free disk space, the rights on `dir`, and the memory for a fork.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes, sentence};
 use redrill_sim::judge::cluster_state::Refusal;
 
 use crate::diagnosis::phrases::{problem, some_of};
@@ -55,7 +55,7 @@ fn in_logs(imported: &Imported<'_>) -> Option<Diagnostic> {
         let status = answers.and_then(|answers| answers.field("rdb_last_bgsave_status"));
         known.has_logged(named.node.id, Logged::SaveFails) && !named.is_lost && status.is_none()
     })?;
-    let found = problem(codes::SAVE_FAILS, format!("{TITLE} {}", some_of(&names)));
+    let found = problem(codes::SAVE_FAILS, sentence!("{TITLE} {}", some_of(&names)));
     Some(
         found
             .nodes(names)

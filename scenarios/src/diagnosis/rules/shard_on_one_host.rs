@@ -3,7 +3,7 @@
 //! A master and all its replicas share a host. If it fails, no node can take over, and by default the other shards refuse
 //! commands too. The plan moves one replica at a time, because a shard has no second copy while its replica moves.
 
-use redrill_reports::diagnostics::{Code, Diagnostic, codes};
+use redrill_reports::diagnostics::{Code, Diagnostic, Sentence, codes, sentence};
 
 use crate::diagnosis::absence::Absence;
 use crate::diagnosis::harm::{Blamed, Level, Weakness};
@@ -39,9 +39,9 @@ pub(super) fn describe_at(code: Code, level: Level, blamed: &Blamed<'_>) -> Diag
         .filter(|master| blamed.nodes.contains(master))
         .collect();
     let subject = match masters[..] {
-        [only] => blamed.cluster.names[only].to_owned(),
-        _ if masters.len() == owners.count() => "Each master".to_owned(),
-        _ => format!("Each of {} masters", masters.len()),
+        [only] => Sentence::node(blamed.cluster.names[only]),
+        _ if masters.len() == owners.count() => "Each master".into(),
+        _ => sentence!("Each of {} masters", masters.len()),
     };
     let replicas = if blamed.nodes.len() == 2 * masters.len() {
         "its only replica"
@@ -50,7 +50,7 @@ pub(super) fn describe_at(code: Code, level: Level, blamed: &Blamed<'_>) -> Diag
     };
     problem(
         code,
-        format!("{subject} shares a {} with {replicas}", level.word()),
+        sentence!("{} shares a {} with {replicas}", subject, level.word()),
     )
     .evidence([blamed.by_place(level)])
 }

@@ -3,7 +3,7 @@
 //! A failover needs the votes of more than half of the masters with slots. With one or two masters, that includes the
 //! failed one. No plan adds a shard: add masters with `redis-cli --cluster add-node`, give them slots, and rehearse again.
 
-use redrill_reports::diagnostics::{Diagnostic, codes};
+use redrill_reports::diagnostics::{Diagnostic, codes, sentence};
 use redrill_sim::judge::cluster_state::{Quorum, Role};
 
 use crate::diagnosis::absence::Absence;
@@ -30,7 +30,7 @@ fn describe(blamed: &Blamed<'_>) -> Diagnostic {
     let masters = state.owners().count();
     let mut idle: Vec<usize> = (0..state.members.len()).collect();
     idle.retain(|node| state.members[*node].role == Role::Idle);
-    let of_idle = format!(
+    let of_idle = sentence!(
         "Masters without slots do not vote: {}.",
         blamed.cluster.some_of(&idle)
     );

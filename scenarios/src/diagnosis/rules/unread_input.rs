@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use redrill_node::{Config, Engine};
-use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes, sentence};
 
 use super::{incomplete_list, replica_without_master};
 use crate::diagnosis::phrases::{some_of, warning};
@@ -77,10 +77,10 @@ pub(crate) fn unanswered(imported: &Imported<'_>) -> Option<Diagnostic> {
     let first = imported
         .nodes
         .iter()
-        .find_map(|named| Some(format!("{}: {}.", named.with_address(), reason(named)?)));
+        .find_map(|named| Some(sentence!("{}: {}.", named.with_address(), reason(named)?)));
     let diagnostic = warning(
         codes::UNREAD_INPUT,
-        format!("redrill could not ask {}", some_of(&silent)),
+        sentence!("redrill could not ask {}", some_of(&silent)),
     )
     .nodes(silent)
     .evidence(first)

@@ -100,7 +100,7 @@ fn placements(layout: &Layout) -> impl Iterator<Item = Proposal> {
             .ok()?;
         Some(Proposal {
             family: "placement",
-            title: format!("another placement: {}", change.title),
+            title: format!("another placement: {}", change.title.in_drill()),
             set: difference(layout, &applied.after),
             cautions: vec![format!("The move {}.", applied.cost.in_words())],
         })

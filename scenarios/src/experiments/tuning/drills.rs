@@ -4,6 +4,7 @@
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::measures::{Measures, Value};
 use redrill_reports::search::{Exception, Trial};
 use redrill_reports::summary::{DrillOutcome, Invocation, Issue, ON_CLUSTER, RunSummary};
@@ -23,6 +24,7 @@ use crate::advice::change::durations::seconds;
 use crate::advice::trial::client_name;
 use crate::drill::written::{NewDrill, NewStep};
 use crate::experiments::breaking_point::{BreakingPoint, first_reaction};
+use crate::layout::real_names::with_real_names;
 use crate::layout::{Layout, Place};
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
@@ -236,18 +238,24 @@ impl Drills {
         Ok(scenario)
     }
 
+    /// With `names`, its words have these.
     pub(super) fn trial(
         &self,
         experiment: Experiment,
         timeout_ms: &str,
         seed: u64,
+        names: Option<&RealNames>,
     ) -> Result<Trial, RunError> {
         let unknown = |why: String| Trial::new(seed, DrillOutcome::Inconclusive, Some(why));
         let times = timeout_ms
             .parse()
             .map(Times::of)
             .map_err(|_| format!("{timeout_ms} is no node-timeout"));
-        let planned = times.and_then(|times| Ok((self.scenario(experiment, times)?, times)));
+        let planned = times.and_then(|times| {
+            let scenario = self.scenario(experiment, times)?;
+            let renamed = names.and_then(|names| with_real_names(&scenario, names));
+            Ok((renamed.unwrap_or(scenario), times))
+        });
         let (scenario, times) = match planned {
             Ok(planned) => planned,
             Err(why) => return Ok(unknown(why)),

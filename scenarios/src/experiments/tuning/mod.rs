@@ -8,7 +8,6 @@ mod known_pauses;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use redrill_reports::diagnostics::RealNames;
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::{
@@ -129,10 +128,36 @@ impl Tuner {
         trials::digest(&self.drills.identity())
     }
 
+    /// For its sentences. JSON keeps the names of the drill.
     #[doc(hidden)]
     #[must_use]
-    pub const fn real_names(&self) -> &RealNames {
-        &self.drills.layout.real_names
+    pub fn with_real_names(&self, tuning: &Tuning) -> Tuning {
+        let names = &self.drills.layout.real_names;
+        let mut shown = tuning.clone();
+        let data = &mut shown.data;
+        for master in data
+            .without_successor
+            .iter_mut()
+            .chain(&mut data.on_one_host)
+        {
+            *master = names.of(master).to_owned();
+        }
+        // People read only why the first run of each outcome has ended so. We repeat that run with the real names.
+        let mut outcomes = BTreeSet::new();
+        for (experiment, line) in Experiment::ALL.into_iter().zip(&mut data.trials.lines) {
+            for Point { value, runs, .. } in &mut line.points {
+                for run in runs.iter_mut().filter(|run| outcomes.insert(run.outcome)) {
+                    if run.why.as_ref().is_some_and(|why| names.may_change(why))
+                        && let Ok(repeated) =
+                            self.drills.trial(experiment, value, run.seed, Some(names))
+                        && repeated.outcome == run.outcome
+                    {
+                        run.why = repeated.why;
+                    }
+                }
+            }
+        }
+        shown
     }
 
     /// The names and texts of the drills that the commands in the result need.
@@ -148,7 +173,7 @@ impl Tuner {
     pub fn run(&self, watch: Watch<'_>) -> Result<Option<Tuning>, SweepError> {
         let run = |key: &Key| {
             self.drills
-                .trial(Experiment::ALL[key.line], &key.value, key.seed)
+                .trial(Experiment::ALL[key.line], &key.value, key.seed, None)
         };
         let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
         let Some(lines) = trials::unless_stopped(self.lines(&mut bench))? else {

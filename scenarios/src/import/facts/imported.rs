@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 use tiny_sort::stable::sort_by_key;
@@ -184,7 +185,9 @@ impl<'a> Imported<'a> {
             PlacedNode {
                 name: named.name.clone(),
                 zone: named.zone.clone(),
-                host: host.or_else(|| Some(format!("of {}", named.name))),
+                host: host
+                    .map(Sentence::from)
+                    .or_else(|| Some(sentence!("of {}", Sentence::node(&named.name)))),
                 address: by_name.or(ip.map(|_| node_line::address(&named.node))),
                 shard: shard.map(|index| index + 1),
                 is_master: named.master.is_none(),
@@ -216,11 +219,11 @@ impl NamedNode {
         ports.iter().all(|it| (30_000..=32_767).contains(it)) && ports[0] != ports[1]
     }
 
-    pub(crate) fn with_address(&self) -> String {
+    pub(crate) fn with_address(&self) -> Sentence {
         if self.lacks_address {
-            self.name.clone()
+            Sentence::node(&self.name)
         } else {
-            format!("{} ({})", self.name, node_line::shown(&self.node))
+            Sentence::node_at(&self.name, node_line::shown(&self.node))
         }
     }
 

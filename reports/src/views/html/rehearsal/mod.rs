@@ -7,6 +7,7 @@ use maud::{Markup, html};
 use super::advice::advice;
 use super::stage::{self, still};
 use super::{diagnostics, header};
+use crate::diagnostics::{RealNames, Sentence, sentence};
 use crate::experiments::rehearsal::{Otherwise, Plan, Rehearsal, Rehearsed, Runs};
 use crate::results::advice::Advice;
 
@@ -18,11 +19,11 @@ const MOST_ALIKE: usize = 4;
 /// Creates the page as an HTML document. `command` repeats the rehearsal.
 #[must_use]
 pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> String {
-    let rehearsal = &rehearsal.with_real_names();
+    let names = &rehearsal.real_names;
     let plan = rehearsal.plan.as_ref().filter(|it| !it.changes.is_empty());
     let emergencies = rehearsal.on_the_day.iter().map(|it| Advice {
-        title: format!("If {}: {}", it.when, it.advice.title),
-        ..it.advice.clone()
+        title: sentence!("If {}: {}", it.when, it.advice.title).shown(names),
+        ..it.advice.shown(names)
     });
     let answer = rehearsal.answer();
     let body = html! {
@@ -33,26 +34,26 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
             h2.unseen { "Diagnostics" }
             (diagnostics::problems(&answer))
             (failures(rehearsal, plan))
-            (list("Limits", rehearsal.limits.iter().map(|it| it.words())))
+            (list("Limits", rehearsal.limits.iter().map(|it| it.words()), names))
             @if let Some(plan) = plan { (plan::section(rehearsal, plan)) }
             (diagnostics::questions(&answer))
-            (list("Tried, and not recommended", rehearsal.plan.iter().flat_map(|it| it.rejected.clone())))
+            (list("Tried, and not recommended", rehearsal.plan.iter().flat_map(|it| it.rejected.clone()), names))
             (all_advice("On the day", emergencies.collect()))
-            (list("Assumed", rehearsal.assumed.iter().cloned().chain(rehearsal.facts_without_effect())))
+            (list("Assumed", rehearsal.assumed.iter().cloned().chain(rehearsal.facts_without_effect().map(Sentence::from)), names))
             h2 { "What happened, and how to repeat it" }
             @if let Some(legend) = rehearsal.real_names.legend() { p.note { (legend) } }
             div.command { code { (command) } }
-            @for it in &rehearsal.failures { (details(&it.name, &it.result)) }
-            @for (name, runs) in rehearsal.with_plan() { (details(&format!("with the plan: {name}"), runs)) }
+            @for it in &rehearsal.failures { (details(&it.name, &it.result, names)) }
+            @for (name, runs) in rehearsal.with_plan() { (details(&sentence!("with the plan: {}", name), runs, names)) }
         }
         footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) ". The drills are in the same folder." }
     };
     super::page("Rehearsal", &[STYLE, stage::STYLE].concat(), &body)
 }
 
-fn list(title: &str, items: impl Iterator<Item = String>) -> Markup {
+fn list(title: &str, items: impl Iterator<Item = Sentence>, names: &RealNames) -> Markup {
     let items = Vec::from_iter(items);
-    html! { @if !items.is_empty() { h2 { (title) } ul { @for it in items { li { (it) } } } } }
+    html! { @if !items.is_empty() { h2 { (title) } ul { @for it in items { li { (it.shown(names)) } } } } }
 }
 
 fn all_advice(title: &str, all: Vec<Advice>) -> Markup {
@@ -69,10 +70,10 @@ fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Markup {
             } }
             tbody {
                 @for it in &rehearsal.failures {
-                    tr { (name(it)) (cells(Some(&it.result), false)) @if plan.is_some() { (cells(it.with_plan.as_ref(), true)) } }
+                    tr { (name(it, &rehearsal.real_names)) (cells(Some(&it.result), false)) @if plan.is_some() { (cells(it.with_plan.as_ref(), true)) } }
                 }
                 @for it in rehearsal.new_failures() {
-                    tr { (name(it)) (cells(None, false)) (cells(Some(&it.result), true)) }
+                    tr { (name(it, &rehearsal.real_names)) (cells(None, false)) (cells(Some(&it.result), true)) }
                 }
             }
         }
@@ -85,18 +86,18 @@ fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Markup {
     }
 }
 
-fn name(failure: &Rehearsed) -> Markup {
+fn name(failure: &Rehearsed, names: &RealNames) -> Markup {
     let more = failure.alike.len().saturating_sub(MOST_ALIKE);
     html! {
         th scope="row" {
-            (failure.name)
+            (failure.name.shown(names))
             @for case in Otherwise::telling(&failure.otherwise) {
                 span.note { "If " (case.when) ", " (case.effect.words_beside(failure.result.effect)) "." }
             }
-            @for note in &failure.notes { span.note { (note) } }
+            @for note in &failure.notes { span.note { (note.shown(names)) } }
             @if !failure.alike.is_empty() {
                 span.note {
-                    "also stands for: " (failure.alike[..failure.alike.len() - more].join(", "))
+                    "also stands for: " (Sentence::join(&failure.alike[..failure.alike.len() - more], ", ").shown(names))
                     @if more > 0 { ", and " (more) " more" }
                 }
             }
@@ -127,12 +128,12 @@ fn cells(runs: Option<&Runs>, is_planned: bool) -> Markup {
     }
 }
 
-fn details(name: &str, runs: &Runs) -> Markup {
+fn details(name: &Sentence, runs: &Runs, names: &RealNames) -> Markup {
     html! {
         details {
-            summary { (name) }
-            @if let Some(what) = &runs.unfinished { p { "This does not end: " (what) "." } }
-            @for sentence in runs.broken.iter().chain(&runs.explanation) { p { (sentence) } }
+            summary { (name.shown(names)) }
+            @if let Some(what) = &runs.unfinished { p { "This does not end: " (what.shown(names)) "." } }
+            @for sentence in runs.broken.iter().chain(&runs.explanation) { p { (sentence.shown(names)) } }
             pre { code { (runs.command) } }
         }
     }

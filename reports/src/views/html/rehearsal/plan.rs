@@ -2,29 +2,31 @@
 
 use maud::{Markup, html};
 
+use crate::diagnostics::{RealNames, Sentence};
 use crate::experiments::rehearsal::plan::HOW_TO_APPLY;
 use crate::experiments::rehearsal::{Plan, Rehearsal, Risk};
 use crate::results::advice::Advice;
 
 pub(super) fn section(rehearsal: &Rehearsal, plan: &Plan) -> Markup {
+    let names = &rehearsal.real_names;
     html! {
         h2 { "The plan" }
-        @if let Some(promise) = rehearsal.promise() { p.promise { (promise) } }
-        (super::still::with_changes(&plan.nodes, &rehearsal.nodes))
-        p.advice { (plan.cost) " " (HOW_TO_APPLY) " " (rehearsal.limits_of_plan(plan).join(" ")) }
-        ol { @for (index, advice) in plan.changes.iter().enumerate() { li { (change(advice, plan.risks.get(index))) } } }
+        @if let Some(promise) = rehearsal.promise() { p.promise { (promise.shown(names)) } }
+        (super::still::with_changes(&plan.nodes, &rehearsal.nodes, names))
+        p.advice { (plan.cost) " " (HOW_TO_APPLY) " " (Sentence::join(rehearsal.limits_of_plan(plan), " ").shown(names)) }
+        ol { @for (index, advice) in plan.changes.iter().enumerate() { li { (change(&advice.shown(names), plan.risks.get(index), names)) } } }
         p.note { "This applies the plan in the simulation: " code { (plan.command) } }
         @if rehearsal.price().is_empty() { p { "None of these failures gets worse with the plan." } }
     }
 }
 
-fn change(advice: &Advice, risk: Option<&Risk>) -> Markup {
+fn change(advice: &Advice, risk: Option<&Risk>, names: &RealNames) -> Markup {
     html! {
         div.advice {
             p { b { (advice.title) "." } }
             @for note in &advice.notes { p { (note) } }
             @for window in risk.iter().flat_map(|risk| &risk.windows) {
-                p.note { "The run in which " (window.fault) ": " code { (window.command) } }
+                p.note { "The run in which " (window.fault.shown(names)) ": " code { (window.command) } }
             }
             details {
                 summary { "The commands, without the first checks of plan.sh" }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 
 use super::grid::{Grid, Place, Row};
-use crate::diagnostics::Answer;
+use crate::diagnostics::{Answer, RealNames};
 use crate::experiments::rehearsal::PlacedNode;
 
 /// With more, those without a mark are folded.
@@ -13,6 +13,7 @@ const MOST_SHARDS: usize = 6;
 
 struct Card<'a> {
     node: &'a PlacedNode,
+    names: &'a RealNames,
     is_marked: bool,
     change: Option<&'static str>,
 }
@@ -23,11 +24,14 @@ pub(crate) fn with_problem(nodes: &[PlacedNode], answer: &Answer) -> Markup {
         .problems()
         .next()
         .map_or(&[][..], |worst| &worst.nodes);
+    let names = &answer.names;
+    let marked: Vec<_> = marked.iter().map(|node| node.shown(names)).collect();
     let cards: Vec<_> = nodes
         .iter()
         .map(|node| Card {
             node,
-            is_marked: marked.contains(&node.name),
+            names,
+            is_marked: marked.iter().any(|name| name == names.of(&node.name)),
             change: None,
         })
         .collect();
@@ -39,7 +43,11 @@ pub(crate) fn with_problem(nodes: &[PlacedNode], answer: &Answer) -> Markup {
     figure(title, &cards)
 }
 
-pub(crate) fn with_changes(nodes: &[PlacedNode], before: &[PlacedNode]) -> Markup {
+pub(crate) fn with_changes(
+    nodes: &[PlacedNode],
+    before: &[PlacedNode],
+    names: &RealNames,
+) -> Markup {
     let cards = nodes.iter().map(|node| {
         let change = match before.iter().find(|old| old.name == node.name) {
             None => Some("new"),
@@ -50,6 +58,7 @@ pub(crate) fn with_changes(nodes: &[PlacedNode], before: &[PlacedNode]) -> Marku
         };
         Card {
             node,
+            names,
             is_marked: false,
             change,
         }
@@ -87,7 +96,7 @@ fn figure(title: &str, cards: &[Card<'_>]) -> Markup {
     rows.extend(row_of.contains(&rows.len()).then(Row::of_spares));
     let places = cards.iter().map(|card| Place {
         zone: card.node.zone.clone(),
-        host: card.node.host.clone(),
+        host: card.host(),
     });
     let grid = Grid::new(rows, places.collect());
     let head = |column: usize| {
@@ -107,8 +116,13 @@ fn figure(title: &str, cards: &[Card<'_>]) -> Markup {
 }
 
 impl Card<'_> {
+    fn host(&self) -> Option<String> {
+        Some(self.node.host.as_ref()?.shown(self.names))
+    }
+
     fn markup(&self, column: &Place) -> Markup {
         let node = self.node;
+        let name = self.names.of(&node.name);
         let (class, role) = match (node.shard, node.is_master) {
             (None, _) => ("empty", "no shard"),
             (Some(_), true) => ("master", "master"),
@@ -116,9 +130,9 @@ impl Card<'_> {
         };
         html! {
             div.node.(class).is-failed[self.is_marked] {
-                span.head { @if self.is_marked { b.invalid { "✗ " } } b { (node.name) } " " span.role { (role) } }
-                @if let Some(address) = node.address.as_ref().filter(|address| **address != node.name) { span.detail { (address) } }
-                @if let Some(host) = node.host.as_ref().filter(|_| column.host.is_none()) { span.detail { "host " (host) } }
+                span.head { @if self.is_marked { b.invalid { "✗ " } } b { (name) } " " span.role { (role) } }
+                @if let Some(address) = node.address.as_ref().filter(|address| *address != name) { span.detail { (address) } }
+                @if let Some(host) = self.host().filter(|_| column.host.is_none()) { span.detail { "host " (host) } }
                 @if let Some(state) = &node.state { span.sign { (state) } }
                 @if let Some(change) = self.change { span.sign.of-change { (change) } }
             }

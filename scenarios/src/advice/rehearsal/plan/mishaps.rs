@@ -5,6 +5,7 @@
 
 use std::mem::{Discriminant, discriminant};
 
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::fault::Settling;
 use tiny_sort::stable::sort_by_key;
 
@@ -30,7 +31,7 @@ pub(super) struct Mishap {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Fault {
     Crash(String),
-    Host { name: String, nodes: Vec<String> },
+    Host { name: Sentence, nodes: Vec<String> },
     OperatorStops,
 }
 
@@ -46,11 +47,11 @@ struct Kind {
 
 impl Fault {
     /// Completes "if".
-    pub(super) fn words(&self) -> String {
+    pub(super) fn words(&self) -> Sentence {
         match self {
-            Self::Crash(node) => format!("{node} crashes"),
-            Self::Host { name, .. } => format!("host {name} fails"),
-            Self::OperatorStops => "you stop".to_owned(),
+            Self::Crash(node) => sentence!("{} crashes", Sentence::node(node)),
+            Self::Host { name, .. } => sentence!("host {} fails", name),
+            Self::OperatorStops => "you stop".into(),
         }
     }
 
@@ -181,7 +182,7 @@ impl Mishap {
         }
         let question = format!(
             "What happens if {} after step {} of the plan?",
-            self.fault.words(),
+            self.fault.words().in_drill(),
             self.label
         );
         Ok(drill(stage.prepared, &steps, self.fault.step(|_| true))?.set("question", question))

@@ -10,7 +10,8 @@ mod mishaps;
 mod pods;
 mod risks;
 
-use redrill_reports::advice::Advice;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::limits::Limit;
 use redrill_reports::rehearsal::{Emergency, Loss, Plan, Risk};
 
@@ -46,7 +47,7 @@ pub(super) enum Aim {
 pub(super) struct Accepted {
     pub(super) aim: Aim,
     pub(super) change: Change,
-    pub(super) advice: Advice,
+    pub(super) advice: Instructions,
     before: Layout,
     prepared: Layout,
     applied: Applied,
@@ -61,7 +62,7 @@ pub(super) struct Search<'a> {
     /// Of that layout; `None` until somebody needs them.
     results: Option<Vec<Tested>>,
     pub(super) accepted: Vec<Accepted>,
-    pub(super) rejected: Vec<String>,
+    pub(super) rejected: Vec<Sentence>,
     /// The repairs of what is wrong now that are not in the plan, because they have another cause or do more harm.
     pub(super) otherwise: Vec<Emergency>,
 }
@@ -99,7 +100,7 @@ impl<'a> Search<'a> {
         let election = as_it_is.and_then(AsItIs::open_election);
         let [placed, grown] = [placed, grown].map(|it| election.is_none().then_some(it));
         search.rejected.extend(election.as_ref().map(|it| {
-            format!("Another placement: its commands depend on which replica takes over for {it}. Rehearse again after that.")
+            sentence!("Another placement: its commands depend on which replica takes over for {}. Rehearse again after that.", Sentence::node(it))
         }));
         let has_pods = election.is_none() && layout.scenario.deployment.has_pods();
         // Such a probe would also stop a replica that a new placement lets copy its data.
@@ -161,14 +162,15 @@ impl<'a> Search<'a> {
                 if let Some(when) = &first.when
                     && !remedies.as_slice().is_empty()
                 {
-                    let caution = format!("Do this only if {when}. The report has the other case.");
+                    let caution =
+                        sentence!("Do this only if {}. The report has the other case.", when);
                     first.change.cautions.insert(0, caution);
                 }
                 self.accept(Aim::Return, first, Vec::new(), None);
             }
             (None, Ok(settled)) => self.layout = settled,
             (None, Err(why)) => {
-                self.reject(&Change::new("Wait until the cluster has settled"), &why);
+                self.reject(&Change::new("Wait until the cluster has settled"), why);
                 return false;
             }
         }
@@ -190,7 +192,7 @@ impl<'a> Search<'a> {
         };
         match as_it_is::tried(&self.layout, change.clone(), None) {
             Ok(remedy) => self.accept(aim, remedy, Vec::new(), None),
-            Err(why) => self.reject(&change, &why),
+            Err(why) => self.reject(&change, why),
         }
     }
 
@@ -219,8 +221,8 @@ impl<'a> Search<'a> {
         });
     }
 
-    fn reject(&mut self, change: &Change, why: &str) {
-        let sentence = format!("{}: {}.", change.title, why.trim_end_matches('.'));
+    fn reject(&mut self, change: &Change, why: impl Into<Sentence>) {
+        let sentence = sentence!("{}: {}.", change.title, why.into().without_full_stop());
         self.rejected
             .extend((!self.rejected.contains(&sentence)).then_some(sentence));
     }
@@ -238,7 +240,7 @@ impl<'a> Search<'a> {
         Ok(self.results.insert(results))
     }
 
-    fn applied(&self, application: &Application) -> Result<Applied, String> {
+    fn applied(&self, application: &Application) -> Result<Applied, Sentence> {
         apply(self.bench, application, 2).and_then(harmless)
     }
 
@@ -257,7 +259,7 @@ impl<'a> Search<'a> {
         let applied = match self.applied(&application) {
             Ok(applied) => applied,
             Err(why) => {
-                self.reject(&change, &why);
+                self.reject(&change, why);
                 return Ok(());
             }
         };
@@ -295,7 +297,8 @@ impl<'a> Search<'a> {
                 .accepted
                 .iter()
                 .fold(Change::default(), |all, it| all.then(&it.change));
-            let applied = Application::new(layout, &whole).and_then(|application| {
+            let application = Application::new(layout, &whole).map_err(Sentence::from);
+            let applied = application.and_then(|application| {
                 let applied = apply(bench, &application, seeds)?;
                 // Only a repair may lose what a dead node has taken with it.
                 let may_lose = layout.masters().into_iter().any(|it| !layout.runs(it));
@@ -310,7 +313,7 @@ impl<'a> Search<'a> {
             });
             match applied {
                 Ok(applied) => return Some(applied),
-                Err(why) => self.reject(&last, &why),
+                Err(why) => self.reject(&last, why),
             }
             self.accepted.pop();
         }
@@ -356,7 +359,7 @@ impl<'a> Search<'a> {
     }
 }
 
-fn apply(bench: Bench<'_>, application: &Application, seeds: u64) -> Result<Applied, String> {
+fn apply(bench: Bench<'_>, application: &Application, seeds: u64) -> Result<Applied, Sentence> {
     application.result(
         &bench
             .trials("applying changes", &[(&application.scenario, seeds)])?
@@ -364,12 +367,12 @@ fn apply(bench: Bench<'_>, application: &Application, seeds: u64) -> Result<Appl
     )
 }
 
-fn harmless(applied: Applied) -> Result<Applied, String> {
+fn harmless(applied: Applied) -> Result<Applied, Sentence> {
     match applied.cost.loss {
         Loss::Nothing => Ok(applied),
-        Loss::Unknown => Err("not all keys could be read after it".to_owned()),
+        Loss::Unknown => Err("not all keys could be read after it".into()),
         loss @ (Loss::Writes { .. } | Loss::Unsaved { .. } | Loss::Shard) => {
-            Err(format!("applying it lost {}", loss.words()))
+            Err(sentence!("applying it lost {}", loss.words()))
         }
     }
 }
@@ -421,11 +424,14 @@ impl Accepted {
             .filter(|it| it.is_serious() && self.helps_with(&it.failure));
         let names = Vec::from_iter(helped.map(|it| it.failure.name()));
         let sentence = match names.len().checked_sub(MOST_NAMED) {
-            Some(more @ 2..) => format!(
+            Some(more @ 2..) => sentence!(
                 "It helps if {}, and in {more} more failures.",
-                names[..MOST_NAMED].join(", ")
+                Sentence::join(names[..MOST_NAMED].iter().copied(), ", ")
             ),
-            _ => format!("It helps if {}.", names.join(", or ")),
+            _ => sentence!(
+                "It helps if {}.",
+                Sentence::join(names.iter().copied(), ", or ")
+            ),
         };
         self.advice
             .notes
@@ -434,12 +440,12 @@ impl Accepted {
         notes.extend(
             self.helps
                 .is_empty()
-                .then(|| "It repairs what is wrong now.".to_owned()),
+                .then(|| "It repairs what is wrong now.".into()),
         );
-        notes.extend((!is_only).then(|| self.applied.cost.sentences()));
+        notes.extend((!is_only).then(|| self.applied.cost.sentences().into()));
         notes.push(risk.sentences());
         let cost = &self.applied.cost;
-        let loss = (cost.loss != Loss::Nothing).then(|| cost.sentences());
+        let loss = (cost.loss != Loss::Nothing).then(|| cost.sentences().into());
         self.advice
             .cautions
             .extend(loss.into_iter().chain(risk.to_data()));

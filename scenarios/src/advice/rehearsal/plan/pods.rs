@@ -3,6 +3,8 @@
 //! Each patch replaces all pods, so we want only one. Its parts are therefore chosen first, on a cluster that simply has
 //! them, and only the whole is applied.
 
+use redrill_reports::diagnostics::sentence;
+
 use super::{Aim, Search, gain};
 use crate::advice::change::Change;
 use crate::advice::rehearsal::bench::Tested;
@@ -33,7 +35,7 @@ impl Search<'_> {
             match self.applied(&Application::new(&layout, &change)?) {
                 Ok(applied) => layout = applied.after,
                 Err(why) => {
-                    self.reject(&whole, &why);
+                    self.reject(&whole, why);
                     return Ok(());
                 }
             }
@@ -113,7 +115,7 @@ impl Search<'_> {
                        take the roles from that plan.";
         placed
             .iter_mut()
-            .for_each(|it| it.cautions.push(caution.to_owned()));
+            .for_each(|it| it.cautions.push(caution.into()));
         self.consider(
             Aim::Placement,
             Some(placed.map_or(spread.clone(), |it| spread.then(&it))),
@@ -129,11 +131,12 @@ impl Search<'_> {
         };
         let cost = match super::apply(self.bench, &Application::new(&self.layout, &plain)?, 2) {
             Ok(applied) if applied.cost.is_slight() || plain == gentle => return Ok(Some(plain)),
-            Ok(applied) => format!("that update {}", applied.cost.in_words()),
-            Err(why) => format!("that update went wrong: {why}"),
+            Ok(applied) => sentence!("that update {}", applied.cost.in_words()),
+            Err(why) => sentence!("that update went wrong: {}", why),
         };
-        let caution = format!(
-            "Without OnDelete, the patch starts a rolling update of the old pods. In the simulation, {cost}. So the commands replace each pod after a failover."
+        let caution = sentence!(
+            "Without OnDelete, the patch starts a rolling update of the old pods. In the simulation, {}. So the commands replace each pod after a failover.",
+            cost
         );
         gentle.remarks.push(caution);
         Ok(Some(gentle))

@@ -9,7 +9,7 @@
 //! would refuse all clients until the next ping.
 
 use redrill_node::{Bug, Engine, SlotRange, SlotSet};
-use redrill_sim::words::list;
+use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::advice::change::step::{Action, Fact, Step, Word, words};
 use crate::advice::change::{Act, Change};
@@ -52,24 +52,19 @@ impl Return<'_> {
         change
     }
 
-    fn remarks(&self, reached: &[&NamedNode], missed: &[&NamedNode]) -> Vec<String> {
+    fn remarks(&self, reached: &[&NamedNode], missed: &[&NamedNode]) -> Vec<Sentence> {
         let heir = &self.heir.name;
         let mut remarks = Vec::new();
         if !reached.is_empty() {
-            remarks.push(format!(
-                "The replicas delete the slots from their lists, and refuse reads until {heir} claims them again. Otherwise \
+            remarks.push(sentence!("The replicas delete the slots from their lists, and refuse reads until {} claims them again. Otherwise \
                  Redis 7.0.13 to 7.2.3 can drop their keys after the next failover (redis-12564). A replica that does not \
-                 list them all answers with an error, which does no harm."
-            ));
+                 list them all answers with an error, which does no harm.", Sentence::node(heir)));
         }
         let own = missed.iter().filter(|named| self.follows_heir(named));
         let own: Vec<&str> = own.map(|named| named.name.as_str()).collect();
         if !own.is_empty() {
-            remarks.push(format!(
-                "The commands leave out {}. If such a replica still runs, restart it afterwards: otherwise it can drop \
-                 these slots when it replaces {heir} (redis-12564).",
-                list(&own)
-            ));
+            remarks.push(sentence!("The commands leave out {}. If such a replica still runs, restart it afterwards: otherwise it can drop \
+                 these slots when it replaces {} (redis-12564).", Sentence::nodes(&own), Sentence::node(heir)));
         }
         remarks
     }

@@ -1,5 +1,6 @@
 //! The commands for an act on pods.
 
+use redrill_reports::diagnostics::sentence;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::deployment::Supervisor;
 
@@ -43,7 +44,7 @@ impl PodAct {
             }
             Self::CopySet { name } => {
                 let (old, count) = (&set.name, set.nodes.len());
-                work.sentence = Some(format!(
+                work.sentence = Some(sentence!(
                     "Create the StatefulSet {name} with {count} pods: a copy of the manifest of {old}, but with \
                      volumeClaimTemplates for the folder of nodes.conf and the data. Its pods must start empty, and join no \
                      cluster by themselves. The Service of your clients must select them too."

@@ -8,6 +8,7 @@ mod meant;
 
 use std::fmt::Write;
 
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::script_comment;
 
 use super::cluster::one_word;
@@ -27,7 +28,7 @@ const LEAST_GRACE_S: u64 = 10;
 /// A change of a plan, with the clusters that its runs began and ended with.
 pub(crate) struct Stage<'a> {
     pub(crate) change: &'a Change,
-    pub(crate) notes: &'a [String],
+    pub(crate) notes: &'a [Sentence],
     pub(crate) before: &'a Layout,
     /// The cluster before, with the nodes and revisions that the change adds.
     pub(crate) prepared: &'a Layout,
@@ -41,18 +42,18 @@ fn handle(layout: &Layout, name: &str) -> String {
 
 /// The script without its first comment. `layout` has all nodes that any stage has.
 pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, UnknownNode> {
-    let prose = |text: &str| layout.real_names.prose(text);
+    let names = &layout.real_names;
     let mut functions = String::new();
     let mut changes = Vec::new();
     let mut ways_back = String::new();
     let mut number = 0;
     for (index, stage) in (1..).zip(stages) {
-        let way_back = quoted(&prose(&way_back(stage)));
+        let way_back = quoted(&way_back(stage).shown(names));
         ways_back.insert_str(0, &format!("  back {} {index} {way_back}\n", number + 1));
         let mut lines = script_comment(&format!(
             "{index}. {}. {}",
-            prose(&stage.change.title),
-            prose(&stage.notes.join(" "))
+            stage.change.title.shown(names),
+            Sentence::join(stage.notes, " ").shown(names)
         ));
         let shell = stage.prepared.shell();
         let mut writer = Lines::new(&shell);
@@ -122,7 +123,7 @@ fn used_nodes<'l>(layout: &'l Layout, steps: &[Step]) -> Vec<&'l str> {
 }
 
 /// How to undo a change, its last act first. No run has tried this, so it is in words and not in commands.
-fn way_back(stage: &Stage<'_>) -> String {
+fn way_back(stage: &Stage<'_>) -> Sentence {
     let master_of = |layout: &Layout, name: &str| {
         let master = layout.nodes()[layout.find(name)?].replica_of?;
         Some(layout.name(master).to_owned())
@@ -139,15 +140,26 @@ fn way_back(stage: &Stage<'_>) -> String {
                 let old = config
                     .and_then(|config| config.get(setting.name))
                     .filter(|old| *old != setting.value);
-                old.map(|old| format!("set {} to \"{old}\" where it was so", setting.name))
+                old.map(|old| sentence!("set {} to \"{old}\" where it was so", setting.name))
             }
             Act::BeginMove {
                 from: Some(from), ..
-            } => Some(format!("make {node} a replica of {from}")),
+            } => Some(sentence!(
+                "make {} a replica of {}",
+                Sentence::node(node),
+                Sentence::node(from)
+            )),
             Act::FailOver { master } if keeps_role(node) && keeps_role(master) => None,
-            Act::FailOver { master } => Some(format!("fail over from {node} to {master}")),
-            Act::Join { .. } => Some(format!("stop {node} and let all nodes forget it")),
-            Act::Pod(_) => Some("apply your old manifests".to_owned()),
+            Act::FailOver { master } => Some(sentence!(
+                "fail over from {} to {}",
+                Sentence::node(node),
+                Sentence::node(master)
+            )),
+            Act::Join { .. } => Some(sentence!(
+                "stop {} and let all nodes forget it",
+                Sentence::node(node)
+            )),
+            Act::Pod(_) => Some("apply your old manifests".into()),
             Act::Send(_)
             | Act::Wait(_)
             | Act::SetPassword { .. }
@@ -163,12 +175,12 @@ fn way_back(stage: &Stage<'_>) -> String {
         });
     }
     if parts.is_empty() {
-        return "it is a repair, so leave it.".to_owned();
+        return "it is a repair, so leave it.".into();
     }
     let parts: Vec<_> = parts.into_iter().rev().collect();
-    format!(
+    sentence!(
         "as far as it is done, and with the precautions of its steps, {}. redrill has not tried that.",
-        parts.join(", ")
+        Sentence::join(parts, ", ")
     )
 }
 

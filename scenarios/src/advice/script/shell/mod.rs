@@ -10,8 +10,8 @@ pub(crate) mod parts;
 
 use std::collections::BTreeSet;
 
-use redrill_reports::advice::Advice;
-use redrill_reports::diagnostics::RealNames;
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::summary::command_line;
 use redrill_sim::operator::{self, Placeholder};
 use redrill_sim::scenario::deployment::{Names, Supervisor};
@@ -94,18 +94,21 @@ impl<'a> Shell<'a> {
     pub(crate) fn advice(
         &self,
         change: &Change,
-        notes: impl IntoIterator<Item = String>,
-    ) -> Advice {
+        notes: impl IntoIterator<Item = Sentence>,
+    ) -> Instructions {
         let all = change.cautions.iter().chain(&change.remarks).cloned();
-        let mut advice = Advice::new(change.title.clone(), all.chain(notes).collect(), Vec::new());
-        advice.cautions.clone_from(&change.cautions);
+        let mut advice = Instructions {
+            notes: all.chain(notes).collect(),
+            cautions: change.cautions.clone(),
+            ..Instructions::new(&change.title)
+        };
         if let Err(error) = self.add_commands(change, &mut advice) {
-            advice.warn(format!("Error: {error}."));
+            advice.warn(sentence!("Error: {error}."));
         }
         advice
     }
 
-    fn add_commands(&self, change: &Change, advice: &mut Advice) -> Result<(), UnknownNode> {
+    fn add_commands(&self, change: &Change, advice: &mut Instructions) -> Result<(), UnknownNode> {
         advice.commands = self.block(change)?;
         advice.script = Some(self.repair_file(change)?);
         advice.changes = outline::outline(change);
@@ -457,7 +460,7 @@ mod tests {
         );
         let advice = Shell::new(drill.scenario(), &Operations::default()).advice(&change, []);
         assert!(
-            advice.commands.is_empty() && advice.notes[0].contains("`m9`"),
+            advice.commands.is_empty() && advice.notes[0].in_drill().contains("`m9`"),
             "{advice:?}"
         );
     }

@@ -1,6 +1,8 @@
 //! What a change sends to the nodes, for people to read. The lines have prompts and placeholders, so that they cannot
 //! be pasted without the checks of the script.
 
+use redrill_reports::diagnostics::{Sentence, sentence};
+
 use crate::advice::change::Change;
 use crate::advice::change::step::{Action, Step, Word};
 
@@ -10,42 +12,46 @@ const MOST_NAMED: usize = 4;
 /// `CLUSTER ADDSLOTS` can have thousands.
 const MOST_WORDS: usize = 10;
 
-pub(super) fn outline(change: &Change) -> Vec<String> {
+pub(super) fn outline(change: &Change) -> Vec<Sentence> {
     let mut lines = Vec::new();
     for task in &change.tasks {
         let nodes = match task.nodes.len() {
-            ..=MOST_NAMED => task.nodes.join(", "),
-            count => format!("{count} nodes"),
+            ..=MOST_NAMED => Sentence::join(task.nodes.iter().map(Sentence::node), ", "),
+            count => sentence!("{count} nodes"),
         };
         let steps = task.acts.iter().flat_map(|act| act.steps(&task.nodes[0]));
         for step in steps {
             let is_for_each = step.node == task.nodes[0];
-            let prompt = if is_for_each { &nodes } else { &step.node };
-            lines.extend(command(&step).map(|command| format!("{prompt}> {command}")));
+            let prompt = if is_for_each {
+                nodes.clone()
+            } else {
+                Sentence::node(&step.node)
+            };
+            lines.extend(command(&step).map(|command| sentence!("{}> {}", prompt, command)));
         }
     }
     lines
 }
 
 /// The title of a change names the work of people and of `kubectl`.
-fn command(step: &Step) -> Option<String> {
+fn command(step: &Step) -> Option<Sentence> {
     match &step.action {
         Action::Send(words) | Action::Try(words) => {
             let mut shown: Vec<_> = words.iter().take(MOST_WORDS).map(word).collect();
-            shown.extend((words.len() > MOST_WORDS).then(|| "...".to_owned()));
-            Some(shown.join(" "))
+            shown.extend((words.len() > MOST_WORDS).then(|| "...".into()));
+            Some(Sentence::join(shown, " "))
         }
-        Action::Import { .. } => Some("redis-cli --cluster fix".to_owned()),
+        Action::Import { .. } => Some("redis-cli --cluster fix".into()),
         Action::None | Action::Sleep { .. } | Action::Pod(_) | Action::ByHand(_) => None,
     }
 }
 
-fn word(word: &Word) -> String {
+fn word(word: &Word) -> Sentence {
     match word {
-        Word::Text(_) | Word::Config => word.in_drill(),
-        Word::Id(name) => format!("<id of {name}>"),
-        Word::OldId { name, .. } => format!("<old id of {name}>"),
-        Word::Address(name) => format!("<address of {name}>"),
-        Word::Password(_) => "<password>".to_owned(),
+        Word::Text(_) | Word::Config => word.in_drill().into(),
+        Word::Id(name) => sentence!("<id of {}>", Sentence::node(name)),
+        Word::OldId { name, .. } => sentence!("<old id of {}>", Sentence::node(name)),
+        Word::Address(name) => sentence!("<address of {}>", Sentence::node(name)),
+        Word::Password(_) => "<password>".into(),
     }
 }

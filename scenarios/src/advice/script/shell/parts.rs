@@ -2,6 +2,8 @@
 
 use indexmap::IndexSet;
 
+use redrill_reports::diagnostics::{Sentence, sentence};
+
 use super::{CONFIG_COMMAND, PASSWORD, POD_CLI, Shell, UnknownNode, quoted, required, variable};
 use crate::advice::change::act::Work;
 use crate::advice::change::step::{Action, Step, Word};
@@ -12,13 +14,13 @@ use crate::drill::operations::ConfigCommand;
 #[derive(PartialEq, Eq, Hash)]
 pub(crate) struct Variable {
     pub(crate) name: String,
-    pub(crate) meaning: String,
+    pub(crate) meaning: Sentence,
 }
 
 /// Work of a person or of `kubectl`, in this order. A command can have several lines.
 #[derive(Default)]
 pub(crate) struct OtherWork {
-    pub(crate) sentence: Option<String>,
+    pub(crate) sentence: Option<Sentence>,
     /// A command that changes the StatefulSet, which Helm or an operator may own.
     pub(crate) edit: Option<String>,
     pub(crate) commands: Vec<String>,
@@ -28,7 +30,7 @@ impl Variable {
     pub(crate) fn config_command() -> Self {
         Self {
             name: CONFIG_COMMAND.to_owned(),
-            meaning: "the name that rename-command gives to CONFIG".to_owned(),
+            meaning: "the name that rename-command gives to CONFIG".into(),
         }
     }
 }
@@ -99,11 +101,11 @@ impl Shell<'_> {
         let lacks_ip = self.pod(self.index(name)?).is_none() && self.lack_address.contains(name);
         let ip = lacks_ip.then(|| Variable {
             name: variable("IP", name),
-            meaning: format!("the IP address of {name}"),
+            meaning: sentence!("the IP address of {}", Sentence::node(name)),
         });
         let port = self.lack_port.contains(name).then(|| Variable {
             name: variable("PORT", name),
-            meaning: format!("the port of {name}"),
+            meaning: sentence!("the port of {}", Sentence::node(name)),
         });
         Ok(ip.into_iter().chain(port).collect())
     }
@@ -121,12 +123,15 @@ impl Shell<'_> {
                     let id = self.scenario.cluster.nodes[self.index(&name)?].id;
                     id.is_none().then(|| Variable {
                         name: variable("OLD_ID", &name),
-                        meaning: format!("the old id of {name}, as the other nodes list it"),
+                        meaning: sentence!(
+                            "the old id of {}, as the other nodes list it",
+                            Sentence::node(name)
+                        ),
                     })
                 }
                 Word::Password(_) => Some(Variable {
                     name: PASSWORD.to_owned(),
-                    meaning: "the password of the masters".to_owned(),
+                    meaning: "the password of the masters".into(),
                 }),
                 Word::Text(_) | Word::Id(_) | Word::Address(_) => None,
             });
@@ -142,8 +147,9 @@ impl Shell<'_> {
             (Action::ByHand(Work::Add { zone }), Some((set, pod))) => {
                 let earlier = set.nodes.iter().take_while(|other| **other != node).count();
                 OtherWork {
-                    sentence: Some(format!(
-                        "{name} is the pod {pod}. Make sure that it gets a host without another one, in zone {zone}."
+                    sentence: Some(sentence!(
+                        "{} is the pod {pod}. Make sure that it gets a host without another one, in zone {zone}.",
+                        Sentence::node(name)
                     )),
                     edit: Some(kubectl::scale(set, earlier + 1)),
                     commands: Vec::new(),

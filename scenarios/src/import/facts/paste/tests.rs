@@ -17,7 +17,7 @@ fn titles(text: &str) -> Vec<String> {
     let found = sorted(text).cluster.examine_replies();
     found
         .into_iter()
-        .map(|diagnostic| diagnostic.title)
+        .map(|diagnostic| diagnostic.title.in_drill())
         .collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity};
 use redrill_sim::server_lines::words::Said;
 use tiny_sort::stable::sort_by_key;
 
@@ -14,7 +14,7 @@ use crate::incident::timeline::outages::Episode;
 #[must_use]
 pub fn ask_the_cluster() -> NextStep {
     NextStep {
-        when: Some("the cluster is still down".to_owned()),
+        when: Some("the cluster is still down".into()),
         ..NextStep::new("give redrill a running node, to get a repair")
             .command("redrill incident HOST:PORT")
     }
@@ -41,9 +41,9 @@ impl Analysis {
         });
         let cause = findings.first()?.cause.as_ref()?;
         let mut diagnostic = cause.diagnostic.clone();
-        let mut consequences: Vec<String> = diagnostic.consequence.take().into_iter().collect();
+        let mut consequences: Vec<Sentence> = diagnostic.consequence.take().into_iter().collect();
         for finding in &findings {
-            let sentence = self.cited(&finding.sentence, &finding.signs);
+            let sentence = Sentence::from(self.cited(&finding.sentence, &finding.signs));
             match finding.part {
                 _ if finding.repeats(findings[0]) => {}
                 Part::Evidence if diagnostic.evidence.len() < MOST_EVIDENCE => {
@@ -62,14 +62,17 @@ impl Analysis {
                 }
             }
         }
-        diagnostic.consequence = (!consequences.is_empty()).then(|| consequences.join(" "));
+        diagnostic.consequence =
+            (!consequences.is_empty()).then(|| Sentence::join(consequences, " "));
         if let Some(episode) = episode {
             diagnostic.severity = if self.is_down_at_end(episode) {
                 Severity::Down
             } else {
                 Severity::Outage
             };
-            diagnostic.cautions.extend(self.loss_cautions(episode));
+            diagnostic
+                .cautions
+                .extend(self.loss_cautions(episode).into_iter().map(Sentence::from));
         }
         if episode.map_or(cause.depth == Depth::Blocker, Episode::is_open) {
             diagnostic.next_steps.insert(0, ask_the_cluster());

@@ -25,6 +25,6 @@ pub enum IncidentError {
     )]
     NoTime(String),
     /// No line can be attributed to a node. The diagnostic says what the lines do show, and the way out.
-    #[error("{}", .0.paragraph())]
+    #[error("{}", .0.paragraph().in_drill())]
     Unattributed(Box<Diagnostic>),
 }

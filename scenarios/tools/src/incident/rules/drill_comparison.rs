@@ -124,7 +124,7 @@ impl Prediction {
             table.row(vec![what, predicted, seen, row.verdict().to_owned()]);
         }
         let table = Block::Lines(table.render_within(TERMINAL_WIDTH, "  ", 1));
-        let notes = it.notes.iter().cloned().map(Block::Sentences);
+        let notes = it.notes.iter().map(Block::sentences);
         Section::new(&it.sentence, [table].into_iter().chain(notes))
     }
 }

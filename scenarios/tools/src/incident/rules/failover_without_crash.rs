@@ -385,7 +385,9 @@ impl Analysis {
         }
         let mut downs = self.episodes.iter().flat_map(|episode| &episode.downs);
         if !downs.any(|down| down.absence.who == who) {
-            cause.cautions.push(self.unreplicated(who, "its successor"));
+            cause
+                .cautions
+                .push(self.unreplicated(who, "its successor").into());
         }
         let (reason, sign) = match script {
             Some(_) => (" It had just reported a slow script.".to_owned(), script),
@@ -440,7 +442,7 @@ impl Analysis {
 
 fn deciding_steps(name: &str, suspect: Option<Suspect>) -> Vec<NextStep> {
     let record = |when: &str| NextStep {
-        when: Some(when.to_owned()),
+        when: Some(when.into()),
         ..NextStep::new("record the pauses and round trips of its host until it happens again")
             .command(RECORD)
     };
@@ -471,7 +473,7 @@ fn tuning_step(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
         "Add yours to this time"
     };
     NextStep {
-        when: Some("it can recur".to_owned()),
+        when: Some("it can recur".into()),
         ..NextStep::new(format!("find a node-timeout for it. {rest}"))
             .command(format!("redrill tune --pause {seconds}s"))
     }

@@ -3,7 +3,7 @@
 //! The logs leave something open. Each question says which log or option would answer it. Servers do not log their
 //! node-timeout, and they log their own node id only at their start.
 
-use redrill_reports::diagnostics::{Diagnostic, Severity};
+use redrill_reports::diagnostics::{Diagnostic, Sentence, Severity};
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
@@ -15,12 +15,12 @@ use crate::incident::timeline::nodes::Node;
 use crate::incident::timeline::outages::{APART_MS, Down, Episode, SHORTEST_MS};
 use crate::incident::wording::what_was_read::MOST;
 
-fn question(title: impl Into<String>, way_out: impl Into<String>) -> Diagnostic {
+fn question(title: impl Into<Sentence>, way_out: impl Into<Sentence>) -> Diagnostic {
     Diagnostic::new(Severity::Question, codes::NOT_IN_LOGS, title).consequence(way_out)
 }
 
 /// A limit that changes no decision.
-fn note(title: impl Into<String>, reason: &str) -> Diagnostic {
+fn note(title: impl Into<Sentence>, reason: &str) -> Diagnostic {
     Diagnostic::new(Severity::Note, codes::NOT_IN_LOGS, title).consequence(reason)
 }
 

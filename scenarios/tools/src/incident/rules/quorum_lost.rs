@@ -161,7 +161,7 @@ impl Analysis {
             )
         };
         let cause = Diagnostic::new(Severity::Outage, codes::QUORUM_LOST, title)
-            .nodes(names)
+            .named_nodes(names)
             .cautions([NO_TAKEOVER])
             .next(NextStep::new(
                 "Find out what these masters share, such as a host, a zone or a rollout",

@@ -110,7 +110,7 @@ impl Analysis {
         nodes.dedup();
         let title = format!("{} {words}", self.names(nodes.iter().copied()));
         Diagnostic::new(Severity::Problem, code, title)
-            .nodes(nodes.iter().map(|who| self.name(*who)))
+            .named_nodes(nodes.iter().map(|who| self.name(*who)))
     }
 
     /// The title is what the statement says.
@@ -129,6 +129,6 @@ impl Analysis {
             [obstacle.replica],
             &format!("could not take over: {why}"),
         )
-        .nodes(obstacle.master.map(|master| self.name(master)))
+        .named_nodes(obstacle.master.map(|master| self.name(master)))
     }
 }

@@ -212,7 +212,7 @@ impl Judge<'_> {
         self.tally.wrong.extend(
             analysis
                 .mixed()
-                .map(|mixed| format!("{}: {}", self.given.name, mixed.paragraph())),
+                .map(|mixed| format!("{}: {}", self.given.name, mixed.paragraph().in_drill())),
         );
         for (who, node) in analysis.nodes.logged() {
             let sign = Sign {

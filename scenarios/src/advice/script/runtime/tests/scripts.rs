@@ -42,7 +42,7 @@ fn change(acts: impl IntoIterator<Item = (&'static str, Act)>) -> Change {
 }
 
 fn save() -> (&'static str, Act) {
-    let sentence = "Copy the files of other away.".to_owned();
+    let sentence = "Copy the files of other away.".into();
     ("other", Act::ByHand(Work::Save { sentence }))
 }
 
