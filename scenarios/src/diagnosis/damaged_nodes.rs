@@ -133,7 +133,7 @@ fn sentence(cluster: &Cluster<'_>, node: usize, fact: &str) -> Sentence {
         sentence!(
             "Replica {} {fact}, and no other replica can take over for {}",
             Sentence::node(name),
-            Sentence::node(&cluster.names[master])
+            Sentence::node(cluster.names[master])
         )
     } else {
         sentence!("Replica {} {fact}", Sentence::node(name))

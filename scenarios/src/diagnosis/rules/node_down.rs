@@ -36,12 +36,12 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
 pub(crate) fn former_master(cluster: &Cluster<'_>, node: usize, master: usize) -> Sentence {
     let down = sentence!(
         "{}, probably a former master, is down; its shard is unknown",
-        Sentence::node(&cluster.names[node])
+        Sentence::node(cluster.names[node])
     );
     if cluster.state.lack_of_heirs(master) == Ok(Some(Obstacle::ReplicasLost)) {
         sentence!(
             "{} has no replica. {}",
-            Sentence::node(&cluster.names[master]),
+            Sentence::node(cluster.names[master]),
             down
         )
     } else {
