@@ -80,3 +80,34 @@ impl Trial {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use redrill_reports::diagnostics::naming::Identity;
+
+    use super::*;
+
+    #[test]
+    fn what_the_director_has_written_into_the_log_gets_real_names() {
+        let drill = "duration = '3s'\n[[step]]\nat = '1s'\n\
+            poll = 'CLUSTER REPLICAS {id:m1}'\non = 'r1'\nuntil = 'm1 is no node here'";
+        let scenario = crate::parse("quoted", "quoted", drill, &[])
+            .unwrap()
+            .scenario;
+        let called = |name: &str, pod: &str| Identity {
+            name: name.to_owned(),
+            pod: Some(pod.to_owned()),
+            ..Identity::default()
+        };
+        let names = RealNames::new(&[called("m1", "[::1]:7000"), called("r1", "db")]);
+        let obstacle = Trial::run(&scenario, 0).unwrap().obstacle(&names).unwrap();
+        assert_eq!(
+            obstacle.in_drill(),
+            "CLUSTER REPLICAS {id:m1} on r1 never had m1 is no node here"
+        );
+        assert_eq!(
+            obstacle.shown(&names),
+            "CLUSTER REPLICAS {id:[::1]:7000} on db never had m1 is no node here"
+        );
+    }
+}
