@@ -28,6 +28,7 @@ mod evidence;
 mod future;
 mod listeners;
 mod marks;
+mod names;
 mod operator;
 mod present;
 #[allow(dead_code, reason = "the test of imports uses the rest")]

@@ -9,6 +9,7 @@ use crate::damage::Damage;
 use crate::design;
 use crate::evidence::{Evidence, NODES, REDIS_CONF};
 use crate::listeners::Listeners;
+use crate::names;
 use crate::rehearsal::Rehearsal;
 use crate::replies::Replies;
 use crate::said::Said;
@@ -109,7 +110,27 @@ impl Operator<'_> {
             "redrill {line}: exit code {}\n{}",
             done.code, done.err
         );
+        self.assert_real_names(line, &done);
         done
+    }
+
+    fn assert_real_names(&self, line: &str, done: &Done) {
+        // No list has the address or the id of a forgotten master, so it has no other name.
+        if matches!(
+            self.case.damage,
+            Damage::ForgottenMaster | Damage::ForgottenDeadMaster
+        ) {
+            return;
+        }
+        names::assert_real(&done.err);
+        if !line.contains("--format") {
+            names::assert_real(&done.out);
+        }
+        let folder = match line.split(' ').next().unwrap() {
+            "check" | "import" => "redrill-out/repair",
+            command => command,
+        };
+        names::assert_real_in_files(&self.folder.join(folder));
     }
 
     /// No reply shows whether the files last, so the operator says it. With the node-timeout, runs are short.
