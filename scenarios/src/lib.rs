@@ -98,7 +98,7 @@ pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, S
 pub mod internal {
     pub use crate::advice::rehearsal;
     pub use crate::advice::repair::examined::{Diagnosed, Examined, Scripts};
-    pub use crate::advice::repair::of_real_cluster::Repair;
+    pub use crate::advice::repair::script_steps::Repair;
     pub use crate::builder::live::Leader;
     pub use crate::builder::seeds::Depth;
     pub use crate::diagnosis::join::join;

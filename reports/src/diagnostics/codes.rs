@@ -37,6 +37,8 @@ macro_rules! codes {
 codes! {
     NO_QUORUM = "no-quorum",
     MASTER_DOWN = "master-down",
+    ALL_STOPPED = "all-stopped",
+    OLDER_THAN_REPLICA = "older-than-replica",
     MASTER_HANGS = "master-hangs",
     ADDRESS_REUSED = "address-reused",
     SLOTS_WITHOUT_OWNER = "slots-without-owner",

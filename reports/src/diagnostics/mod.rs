@@ -19,6 +19,7 @@ use tiny_sort::stable::sort_by_key;
 use crate::text::counted;
 pub use codes::Code;
 pub use copies::CopyRow;
+pub(crate) use copies::CopyTable;
 pub use real_names::RealNames;
 pub use sentence::{Argument, Draft, Sentence, sentence};
 pub use terminal::{Block, Screen, Section, View, WrittenFile};
@@ -47,6 +48,9 @@ pub struct Diagnostic {
     pub severity: Severity,
     /// The cause in about one line, without a full stop. That of a question completes "The input does not show".
     pub title: Sentence,
+    /// What clients get, as a sentence. Only an outage that goes on has it, and its steps are one way to its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub impact: Option<Sentence>,
     /// Pictures mark them.
     pub nodes: Vec<Sentence>,
     /// The strongest first, because the terminal shows only a few.
@@ -129,6 +133,7 @@ impl Diagnostic {
             code,
             severity,
             title: title.into(),
+            impact: None,
             nodes: Vec::new(),
             evidence: Vec::new(),
             consequence: None,
@@ -184,14 +189,7 @@ impl Diagnostic {
     }
 
     pub fn sentences_mut(&mut self) -> impl Iterator<Item = &mut Sentence> {
-        let of_steps = self.next_steps.iter_mut().flat_map(|step| {
-            let lists = [&mut step.cautions, &mut step.changes, &mut step.details];
-            lists
-                .into_iter()
-                .flatten()
-                .chain(&mut step.when)
-                .chain([&mut step.action])
-        });
+        let of_steps = self.next_steps.iter_mut().flat_map(NextStep::sentences_mut);
         let lists = [
             &mut self.nodes,
             &mut self.evidence,
@@ -239,6 +237,12 @@ impl NextStep {
         self
     }
 
+    pub fn sentences_mut(&mut self) -> impl Iterator<Item = &mut Sentence> {
+        let lists = [&mut self.cautions, &mut self.changes, &mut self.details];
+        let of_lists = lists.into_iter().flatten();
+        of_lists.chain(&mut self.when).chain([&mut self.action])
+    }
+
     /// The action with its condition.
     #[must_use]
     pub fn sentence(&self) -> Sentence {
@@ -278,6 +282,12 @@ impl Answer {
     #[must_use]
     pub fn diagnostics(&self) -> &[Diagnostic] {
         &self.diagnostics
+    }
+
+    /// The worst diagnostic, if it has an impact.
+    fn outage(&self) -> Option<(&Sentence, &Diagnostic)> {
+        let worst = self.diagnostics.first()?;
+        Some((worst.impact.as_ref()?, worst))
     }
 
     pub fn problems(&self) -> impl Iterator<Item = &Diagnostic> {

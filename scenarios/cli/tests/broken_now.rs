@@ -51,14 +51,14 @@ fn incident(folder: &TempDir, text: &str, options: &[&str]) -> String {
 #[test]
 fn two_dead_masters_get_cause_and_repair_on_one_screen_and_no_script_outlives_the_outage() {
     let folder = tempfile::tempdir().unwrap();
-    let out = incident(&folder, &paste("master,fail?"), &[]);
+    let gone = ["--gone", "10.9.8.2:6379", "--gone", "10.9.8.3:6379"];
+    let out = incident(&folder, &paste("master,fail?"), &gone);
     for part in [
-        "Read a list of nodes and settings in paste.txt.",
-        "down[no-quorum]: 10.9.8.2:6379 and 10.9.8.3:6379",
+        "DOWN  All writes fail. 10.9.8.2:6379 and 10.9.8.3:6379",
         "! Do not restart or reset 10.9.8.5:6379 and 10.9.8.6:6379",
-        "! Do not start 10.9.8.2:6379 and 10.9.8.3:6379",
         "10.9.8.5:6379> CLUSTER FAILOVER TAKEOVER",
         SCRIPT,
+        "redrill explain no-quorum",
     ] {
         assert!(out.contains(part), "{part}: {out}");
     }
@@ -138,15 +138,13 @@ fn the_script_for_a_running_cluster_changes_nothing_with_check_and_repairs_it_wi
         script.arg(folder.path().join(SCRIPT)).args(options);
         script.output().unwrap().status.success()
     };
-    let promotion = format!(
-        "next: Promote {} and {}",
-        cluster.nodes[4], cluster.nodes[5]
-    );
+    let promotion = format!("2. Promote {} and {}", cluster.nodes[4], cluster.nodes[5]);
     assert!(says(&promotion), "{}", ask());
     assert!(!passes(&["--chek"]));
     assert!(passes(&["--check"]));
     assert!(ask().starts_with("DOWN"));
-    assert!(passes(&[]));
+    assert!(!passes(&[]), "it asks whether the masters are kept stopped");
+    assert!(passes(&["--done", "1"]));
     assert!(says("AT RISK"), "{}", ask());
 }
 
@@ -250,7 +248,7 @@ fn the_diagnosis_of_a_large_cluster_is_printed_before_any_repair_is_tried() {
         .spawn()
         .unwrap();
     let mut printed = BufReader::new(reader).lines().map(Result::unwrap);
-    let is_in_order = ["down[master-down]", "trying the cluster as it is"]
+    let is_in_order = ["DOWN  ", "trying the cluster as it is"]
         .into_iter()
         .all(|words| printed.any(|line| line.contains(words)));
     incident.kill().unwrap();

@@ -23,6 +23,15 @@ fn import(text: &str, options: &[&str]) -> Done {
     )
 }
 
+/// The script of `redrill incident` that keeps the copy of this node.
+fn repair_that_keeps(node: &str, list: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("nodes.txt"), list).unwrap();
+    let arguments = ["incident", "nodes.txt", "--keep", node, "--out", "."];
+    let done = redrill(folder.path(), &arguments);
+    std::fs::read_to_string(folder.path().join("repair-1.sh")).expect(&(done.out + &done.err))
+}
+
 /// Imports a text and loads the drill. Neither may cause an error or a warning.
 #[track_caller]
 fn imported(text: &str, options: &[&str]) -> Scenario {
@@ -728,7 +737,7 @@ fn a_node_without_address_gets_the_port_of_all_others() {
 fn commands_ask_for_the_port_of_a_node_without_address_if_the_ports_differ() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let text = text.replacen(":6379@16379", ":7000@17000", 1);
-    let commands = import(&text, &[]).err;
+    let commands = repair_that_keeps("e9d71f5e", &text);
     let is_asked = commands.contains("needs PORT_OF_m2 \"${PORT_OF_m2-}\" 'the port of e9d71f5e'");
     assert!(
         is_asked && commands.contains("-p \"${PORT_OF_m2:?}\""),
@@ -744,14 +753,9 @@ fn commands_ask_for_the_port_of_a_node_without_address_if_the_ports_differ() {
 fn a_broken_cluster_gets_the_steps_that_lead_there_and_out() {
     let text = SIX_NODES.replace("10.2.0.1:6379@16379,redis-b-0 master", ":0@0 master,noaddr");
     let done = import(&text, &[]);
-    let said: Vec<&str> = done.err.split_whitespace().collect();
-    let places = [
-        "CLUSTER MEET",
-        "If e9d71f5e came back without its nodes.conf",
-        "CLUSTER FAILOVER FORCE",
-    ]
-    .map(|words| said.join(" ").find(words));
-    assert!(places[0].is_some() && places.is_sorted(), "{}", done.err);
+    assert!(done.err.contains("Let redrill ask all"), "{}", done.err);
+    assert!(repair_that_keeps("e9d71f5e", &text).contains("CLUSTER MEET"));
+    assert!(repair_that_keeps("redis-c-1", &text).contains("CLUSTER FAILOVER FORCE"));
     let outcome = redrill::Drill::parse(&done.out).unwrap().run().unwrap();
     let failovers = &outcome.summary.measures()[0].failovers;
     assert!(

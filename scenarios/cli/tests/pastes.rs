@@ -60,7 +60,7 @@ fn only_a_node_that_reaches_no_other_is_told_new_addresses() {
             folder_with(&list).path(),
             &["import", "nodes.txt", "--config", "redis.conf"],
         );
-        for words in ["CLUSTER MEET", "IP_OF_m2", "reaches no other node"] {
+        for words in ["run at new addresses", "reaches no other node"] {
             assert_eq!(done.err.contains(words), is_told, "{}", done.err);
         }
     }

@@ -88,18 +88,16 @@ fn a_node_has_the_same_name_before_and_after_its_promotion() {
     let dies_later = list(4, ["master,fail", "slave"], 1);
     for (list, down, heir) in [(before_promotion(), old, new), (dies_later, new, old)] {
         let folder = Folder::with_list(&list);
+        let keep = format!("incident nodes.txt --keep {heir}");
         let parts = [
             &*format!("Promote {heir}."),
-            &format!("Do not start {down} "),
+            &format!("Keep the master {down} stopped"),
         ];
-        assert_real(
-            &folder.run("incident nodes.txt --details --out out"),
-            &parts,
-        );
+        assert_real(&folder.run(&format!("{keep} --details --out out")), &parts);
         assert_real(&folder.read("out/report.html"), &parts);
         assert_real(&folder.read("out/repair-1.sh"), &parts[..1]);
         assert_has(
-            &folder.run("incident nodes.txt --format json"),
+            &folder.run(&format!("{keep} --format json")),
             &["Promote r2", &format!("m2 ({down})")],
         );
     }
@@ -124,8 +122,11 @@ fn logs_and_a_list_agree_on_the_host_name_even_if_a_log_is_called_like_another_n
         "[m3.log:",
         "10.0.0.2:7001 refused",
     ];
-    assert_has(&folder.run("incident logs nodes.txt --out first"), &parts);
-    let json = folder.run("incident logs nodes.txt --format json --out out");
+    assert_has(
+        &folder.run("incident logs nodes.txt --keep cache-e --out first"),
+        &parts,
+    );
+    let json = folder.run("incident logs nodes.txt --keep cache-e --format json --out out");
     assert_has(&json, &["Promote r2", "m3 took over"]);
     assert_has(&folder.read("out/report.html"), &parts);
     assert_has(&folder.read("out/events.ndjson"), &["\"name\":\"m3\""]);
@@ -145,7 +146,7 @@ fn the_pods_of_logs_name_the_nodes_of_a_list_unless_names_are_hidden() {
     };
     folder.write("all.log", &(0..6).map(of_pod).collect::<String>());
     assert_real(
-        &folder.run("incident all.log nodes.txt --out out"),
+        &folder.run("incident all.log nodes.txt --keep cache-4 --out out"),
         &["Promote cache-4.", "cache-4 took over"],
     );
     assert_real(&folder.read("out/repair-1.sh"), &["Promote cache-4."]);
@@ -157,7 +158,7 @@ fn the_pods_of_logs_name_the_nodes_of_a_list_unless_names_are_hidden() {
         ("nodes.txt", &["Promote r2."]),
     ] {
         let hidden = folder.run(&format!(
-            "incident {input} --hide-addresses --details --out shared"
+            "incident {input} --keep 10.0.0.5:7004 --hide-addresses --details --out shared"
         ));
         assert_has(&hidden, parts);
         let all = hidden + &crate::passwords::files(&folder.0.path().join("shared"));

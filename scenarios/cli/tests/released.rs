@@ -494,6 +494,14 @@ fn the_commands_in_a_tuning_still_run() {
     }
 }
 
+/// `when` is null in a step without a condition, so a step that has one must be compared with another such step.
+fn conditions_first(incident: &Value) -> Value {
+    let mut incident = incident.clone();
+    let steps = incident["diagnostics"][0]["next_steps"].as_array_mut();
+    steps.unwrap().sort_by_key(|step| step["when"].is_null());
+    incident
+}
+
 /// No command reads this JSON, but programs of users do.
 #[test]
 fn an_incident_has_the_fields_that_it_had() {
@@ -509,7 +517,8 @@ fn an_incident_has_the_fields_that_it_had() {
         let new: Value = serde_json::from_str(&done.out).expect(&done.err);
         assert_eq!(new["schema_version"], 1);
         assert!(new["diagnostics"][0]["next_steps"][0].is_object(), "{new}");
-        assert_same_types(&new, &json(&folder, saved), saved);
+        let old = json(&folder, saved);
+        assert_same_types(&conditions_first(&new), &conditions_first(&old), saved);
         new
     });
     let old = json(&folder, "incident.json");

@@ -1,9 +1,12 @@
-//! The table of the copies of each shard that is down.
+//! The table of the copies that can differ.
 
-use redrill_reports::diagnostics::{CopyRow, Sentence};
+use redrill_reports::diagnostics::{CopyRow, Sentence, sentence};
 use redrill_reports::text::grouped;
+use redrill_sim::checkers::describe_slots;
+use tiny_sort::stable::sort_by_key;
 
-use crate::import::facts::copies::{Content, Hindrance, Seen, Shard, ShardCopy};
+use crate::import::facts::copies::choice::Kept;
+use crate::import::facts::copies::{Content, Seen, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 
 /// So many digits of a replication id tell two histories apart.
@@ -11,19 +14,39 @@ const ID_DIGITS: usize = 6;
 
 pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
     let mut rows = Vec::new();
-    for shard in imported.lost_shards() {
-        let kept = shard.kept().and_then(|kept| Some(kept.copy?.node));
-        rows.extend(shard.copies.iter().map(|copy| CopyRow {
-            shard: Sentence::node(imported.any_name(shard.master)),
-            node: Sentence::node(imported.any_name(copy.node)),
-            role: role(imported, copy).to_owned(),
-            place: if copy.runs() { "memory" } else { "files" }.to_owned(),
-            keys: copy.seen().and_then(|seen| seen.keys),
-            recent: recent(shard, copy),
-            is_kept: kept == Some(copy.node),
-        }));
+    let mut shards: Vec<&Shard> = imported.shards_at_stake().iter().collect();
+    sort_by_key(&mut shards, |shard| shard.master);
+    for shard in shards {
+        let kept = shard.kept();
+        let each = shard.copies.iter();
+        rows.extend(each.map(|copy| row(imported, shard, copy, kept.as_ref())));
     }
     rows
+}
+
+fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&Kept>) -> CopyRow {
+    let kept = kept.filter(|kept| kept.copy.as_ref().is_some_and(|own| own.node == copy.node));
+    let seen = copy.seen();
+    let position = seen.and_then(|seen| seen.position.as_ref());
+    let appended = seen.and_then(|seen| seen.appended.as_ref());
+    let saved_s = seen.and_then(|seen| seen.has_none_after_s);
+    CopyRow {
+        shard: Sentence::node(imported.any_name(shard.master)),
+        node: Sentence::node(imported.any_name(copy.node)),
+        role: role(imported, copy).to_owned(),
+        place: if copy.runs() { "memory" } else { "files" }.to_owned(),
+        keys: seen.and_then(|seen| seen.keys),
+        recent: recent(copy),
+        is_kept: kept.is_some(),
+        offset: position.map(|position| position.offset),
+        history: position.map(|position| position.id[..ID_DIGITS].to_owned()),
+        heard_offset: copy.heard.map(|heard| heard.offset),
+        appended_bytes: appended.map(|file| file.command_bytes),
+        saved: saved_s
+            .filter(|_| !copy.runs() || appended.is_some())
+            .map(utc),
+        remark: remark(copy).map(str::to_owned),
+    }
 }
 
 fn role(imported: &Imported<'_>, copy: &ShardCopy) -> &'static str {
@@ -34,42 +57,33 @@ fn role(imported: &Imported<'_>, copy: &ShardCopy) -> &'static str {
     }
 }
 
-fn recent(shard: &Shard, copy: &ShardCopy) -> String {
-    let words = match &copy.content {
-        Content::Seen(seen) => return of_seen(shard, copy, seen),
+/// What no number says.
+fn remark(copy: &ShardCopy) -> Option<&'static str> {
+    Some(match &copy.content {
         Content::NotSeen if copy.is_loading => "not seen, is loading",
-        Content::NotSeen | Content::Unusable(Hindrance::Assumed) => "not seen",
+        Content::NotSeen => "not seen",
         Content::OfOtherShard => "data of another shard",
         Content::Gone => "gone, as you say",
-        Content::Unusable(Hindrance::Damaged) => "damaged, cannot be loaded",
-    };
-    words.to_owned()
+        Content::Damaged => "damaged, cannot be loaded",
+        Content::Seen(seen) if seen.is_unreadable => "look.sh cannot read it",
+        Content::Seen(seen) if seen.is_saved_at_end => "saved at its shutdown",
+        Content::Seen(_) => return None,
+    })
 }
 
-/// Only what can be compared with the other rows is worth their width.
-fn of_seen(shard: &Shard, copy: &ShardCopy, seen: &Seen) -> String {
-    if copy.is_empty() {
-        return "empty".to_owned();
-    }
-    if seen.is_unreadable {
-        return "look.sh cannot read it".to_owned();
-    }
-    let others = shard.copies.iter().filter(|other| other.node != copy.node);
-    let mut positions = others.filter_map(|other| other.seen()?.position.as_ref());
-    let is_compared = positions.clone().next().is_some();
-    let time_s = seen.has_all_until_s.or(seen.has_none_after_s);
-    match (&seen.position, time_s) {
-        (Some(own), _) if positions.any(|other| other.id != own.id) => {
-            format!("offset {} in {}", grouped(own.offset), &own.id[..ID_DIGITS])
-        }
-        (Some(own), _) if is_compared => format!("offset {}", grouped(own.offset)),
-        _ if seen.is_final && copy.is_master() => "saved at its shutdown".to_owned(),
-        _ if seen.is_final => "in sync to the end".to_owned(),
-        (_, Some(time_s)) if seen.has_all_until_s.is_none() => format!("before {}", utc(time_s)),
-        (_, Some(time_s)) => utc(time_s),
-        (Some(own), None) => format!("offset {}", grouped(own.offset)),
-        (None, None) => "unknown".to_owned(),
-    }
+fn recent(copy: &ShardCopy) -> String {
+    let of_seen = |seen: &Seen| match (&seen.position, seen.has_all_until_s, seen.has_none_after_s)
+    {
+        _ if copy.is_empty() => "empty".to_owned(),
+        (Some(position), ..) => format!("offset {}", grouped(position.offset)),
+        (None, Some(time_s), _) => utc(time_s) + " UTC",
+        (None, None, Some(time_s)) => format!("before {} UTC", utc(time_s)),
+        (None, None, None) => "unknown".to_owned(),
+    };
+    let words = remark(copy).map(str::to_owned);
+    words
+        .or_else(|| copy.seen().map(of_seen))
+        .unwrap_or_default()
 }
 
 fn utc(unix_s: u64) -> String {
@@ -79,7 +93,20 @@ fn utc(unix_s: u64) -> String {
     let (hour, minute, second) = at.to_hms();
     let month = u8::from(at.month());
     format!(
-        "{month:02}-{:02} {hour:02}:{minute:02}:{second:02} UTC",
+        "{month:02}-{:02} {hour:02}:{minute:02}:{second:02}",
         at.day()
     )
+}
+
+/// For each shard of which no node has a key.
+pub(super) fn only_in_backups(imported: &Imported<'_>) -> impl Iterator<Item = Sentence> {
+    let shards = imported.shards_at_stake().iter();
+    shards
+        .filter(|shard| shard.has_no_key() && shard.copies.iter().any(ShardCopy::is_empty))
+        .filter_map(|shard| {
+            let slots = describe_slots(&imported.nodes.get(shard.master)?.node.slots.ranges());
+            Some(sentence!(
+                "No copy of {slots} has a key. If there were any, only a backup has them."
+            ))
+        })
 }

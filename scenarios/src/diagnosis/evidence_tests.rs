@@ -6,7 +6,7 @@ use super::of_real_cluster::Diagnosis;
 use super::tests::{forgotten, running, seen_by, with};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::paste::Material;
-use crate::import::tests::{cluster, id, list, says};
+use crate::import::tests::{cluster, id, list, says, told};
 use crate::import::{NodeAnswers, RealCluster};
 
 const LINK_DOWN: &str = "master_link_status:down\nmaster_link_down_since_seconds";
@@ -219,7 +219,10 @@ fn of_two_replicas_in_a_paste_the_one_with_the_higher_offset_is_promoted() {
         };
         let known = cluster(&text).with_config(&(info(4, first) + &info(5, second)), "info.txt");
         says(
-            &known.unwrap().drill("made", &[]).unwrap().problems[0],
+            &told(known.unwrap(), &[], &["m1"])
+                .drill("made", &[])
+                .unwrap()
+                .problems[0],
             promoted,
         );
     }
@@ -405,7 +408,7 @@ fn a_replica_gets_no_votes_from_masters_that_cannot_connect_to_it() {
 #[test]
 fn no_unknown_setting_keeps_the_keys_of_a_shard_that_is_given_up() {
     let alone = with(&without_m1(",fail"), 4, |_| String::new());
-    let problem = cluster(&alone)
+    let problem = told(cluster(&alone), &[], &["m1"])
         .drill("made", &[])
         .unwrap()
         .problems

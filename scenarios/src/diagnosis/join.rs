@@ -19,7 +19,7 @@ pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
     sort_by_key(&mut all, |diagnostic| {
         (
             diagnostic.severity,
-            diagnostic.code != codes::REPLICA_HAS_MORE_KEYS,
+            ![codes::REPLICA_HAS_MORE_KEYS, codes::OLDER_THAN_REPLICA].contains(&diagnostic.code),
         )
     });
     let mut joined: Vec<Diagnostic> = Vec::new();
@@ -76,7 +76,7 @@ fn explains(cause: &Diagnostic, symptom: &Diagnostic) -> bool {
 
 /// The cause has the tried steps. But no command repairs a network, so only the symptom has that step.
 fn add(symptom: Diagnostic, cause: &mut Diagnostic) {
-    if symptom.code == codes::NODE_SILENT {
+    if symptom.code == codes::NODE_SILENT && cause.copies.is_empty() {
         cause.evidence.push(sentence!("{}.", symptom.title));
     } else {
         cause.details.push(sentence!("{}.", symptom.title));

@@ -10,12 +10,12 @@ use super::phrases::ask_for_plan;
 use super::replies::{Replies, pairs};
 use super::rules::unknown_fact::{self, Checked};
 use super::rules::{
-    cluster_down, cluster_state_fail, incomplete_list, master_hangs, master_restarted_empty,
-    memory_full, min_replicas, missing_masterauth, node_busy, node_down, node_loading,
-    node_not_joined, node_silent, nodes_disagree, open_slots, pod_setup, replica_has_more_keys,
-    replica_not_in_sync, replica_without_master, restart_changes_setting, save_fails,
-    slots_without_owner, sources_disagree, unknown_login, unknown_server, unread_input,
-    writes_paused,
+    all_stopped, cluster_down, cluster_state_fail, incomplete_list, master_hangs,
+    master_restarted_empty, memory_full, min_replicas, missing_masterauth, node_busy, node_down,
+    node_loading, node_not_joined, node_silent, nodes_disagree, older_than_replica, open_slots,
+    pod_setup, replica_has_more_keys, replica_not_in_sync, replica_without_master,
+    restart_changes_setting, save_fails, slots_without_owner, sources_disagree, unknown_login,
+    unknown_server, unread_input, writes_paused,
 };
 use super::{damaged_nodes, outage};
 use crate::import::facts::chosen_settings::ChosenSettings;
@@ -34,6 +34,8 @@ pub struct Diagnosis {
     pub troubles: Vec<Diagnostic>,
     /// The masters that no replica could replace.
     pub unprotected: Vec<Diagnostic>,
+    /// That a `nodes.conf` shows too little to call the cluster up.
+    pub only_files: Option<Diagnostic>,
     pub checked: Checked,
     /// Whether it is down for a reason that its drill cannot have, so that results of the drill would mislead.
     pub is_unlike_its_drill: bool,
@@ -57,11 +59,12 @@ impl Diagnosis {
         let is_partial = imported.known.is_partial();
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
         let damage = damage.map(|(kind, found)| {
-            let caution =
-                (kind == damaged_nodes::Kind::Down).then(|| node_down::newer_files(imported));
-            found
-                .cautions(caution.flatten())
-                .next(ask_for_plan(kind.rule().remedy))
+            let step = if kind == damaged_nodes::Kind::Down {
+                node_down::step(imported)
+            } else {
+                Some(ask_for_plan(kind.rule().remedy))
+            };
+            step.into_iter().fold(found, Diagnostic::next)
         });
         let conflicts = conflicts(&cluster)
             .into_iter()
@@ -76,6 +79,7 @@ impl Diagnosis {
         let refusal_soon = min_replicas::soon(&cluster).filter(|_| !is_partial);
         warnings.extend(refusal_soon.clone());
         if reasons.is_empty() {
+            warnings.extend(older_than_replica::find(imported));
             let ask = imported
                 .known
                 .ask_all("The list does not show why. Let redrill ask all nodes");
@@ -92,6 +96,7 @@ impl Diagnosis {
             warnings.clear();
         }
         Self {
+            only_files: all_stopped::doubt(imported).filter(|_| outage.is_none() && !is_partial),
             outage,
             warnings,
             troubles: if_whole(damage.chain(conflicts).collect()),

@@ -1,6 +1,7 @@
 //! Joins the reasons for which a real cluster is down into one diagnostic, because their repairs have an order.
 
 use indexmap::IndexSet;
+use redrill_node::SLOT_COUNT;
 use redrill_reports::diagnostics::{Code, Diagnostic, Sentence, sentence};
 use redrill_sim::checkers::describe_slots;
 
@@ -8,8 +9,8 @@ use super::cluster::Cluster;
 use super::copies;
 use super::phrases::{down, some_of};
 use super::rules::{
-    address_reused, master_down, master_hangs, min_replicas, no_quorum, nodes_disagree,
-    slots_without_owner,
+    address_reused, all_stopped, master_down, master_hangs, min_replicas, no_quorum,
+    nodes_disagree, older_than_replica, open_slots, slots_without_owner,
 };
 use crate::drill::Condition;
 use crate::import::facts::imported::Imported;
@@ -79,6 +80,9 @@ pub(crate) fn reasons(imported: &Imported<'_>, cluster: &Cluster<'_>) -> Vec<Rea
     if imported.known.is_partial() {
         return Vec::new();
     }
+    if let Some(reason) = all_stopped::reason(imported) {
+        return vec![reason];
+    }
     let mut all = Vec::new();
     all.extend(master_hangs::reason(imported));
     all.extend(address_reused::reason(imported));
@@ -86,9 +90,11 @@ pub(crate) fn reasons(imported: &Imported<'_>, cluster: &Cluster<'_>) -> Vec<Rea
         no_quorum::reason(imported)
             .map_or_else(|| master_down::reasons(imported), |reason| vec![reason]),
     );
+    all.extend(older_than_replica::reasons(imported));
     all.extend(min_replicas::reason(cluster));
     all.extend(slots_without_owner::reason(imported));
     all.extend(nodes_disagree::reasons(imported));
+    all.extend(open_slots::reasons(imported));
     all
 }
 
@@ -129,7 +135,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
     };
     let holders = imported.names(heirs().filter(has_data));
     let keep = sentence!(
-        "Do not restart or reset {}: that may delete the last copy of a shard.",
+        "Do not restart or reset {}: that may delete the last copy.",
         some_of(&holders)
     );
     let listed = lost
@@ -141,15 +147,34 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         .nodes(imported.names(lost.clone()))
         .evidence(others.iter().map(|other| sentence!("{}.", other.sentence)))
         .evidence(heirs().filter_map(|heir| master_down::why_unfit(imported, heir)))
-        .evidence(listed.map(|master| shard(imported, master)))
+        .details(listed.map(|master| shard(imported, master)))
         .evidence(master_down::other_shards(&imported.state))
         .consequence(prospect(reasons))
         .cautions(heirs().filter_map(|heir| master_down::missed_writes(imported, heir)))
+        .cautions(copies::only_in_backups(imported))
         .cautions((!holders.is_empty()).then_some(keep));
     Some(Diagnostic {
+        impact: Some(impact(imported)),
         copies: copies::rows(imported),
         ..diagnostic
     })
+}
+
+/// As much as the state shows.
+fn impact(imported: &Imported<'_>) -> Sentence {
+    let state = &imported.state;
+    let mut failing = imported.unowned_slots();
+    for master in state
+        .owners()
+        .filter(|master| matches!(state.writes(*master), Ok(Err(_))))
+    {
+        failing.insert_all(&imported.nodes[master].node.slots);
+    }
+    match failing.len() {
+        0 => "Clients cannot reach some keys.".into(),
+        SLOT_COUNT => "All writes fail.".into(),
+        _ => sentence!("Writes to {} fail.", describe_slots(&failing.ranges())),
+    }
 }
 
 fn running_replicas(imported: &Imported<'_>, master: usize) -> impl Iterator<Item = usize> {

@@ -2,7 +2,7 @@
 
 use redrill_node::{NodeId, Slot};
 
-use crate::import::tests::{cluster, id, list, made, says};
+use crate::import::tests::{cluster, id, list, made, says, told};
 use crate::import::*;
 
 fn one_line(text: &str) -> String {
@@ -99,6 +99,13 @@ pub(super) fn running(text: &str, holder: (u8, Slot)) -> Running {
     Running(each.collect())
 }
 
+/// All nodes but m2 answer, and r2 has keys. `flags` are those of m2.
+fn asked_without_m2(flags: &str) -> RealCluster {
+    let mut nodes = running(&list(&[(2, flags)]), (5, 6000));
+    nodes.0.remove(1);
+    nodes.imported()
+}
+
 #[test]
 fn a_healthy_cluster_has_no_warning_from_any_evidence() {
     let text = list(&[]);
@@ -186,8 +193,8 @@ fn a_disconnected_master_is_down_if_cluster_info_counts_its_slots_as_failed() {
 fn the_replica_of_a_forgotten_master_is_promoted_instead_of_giving_its_slots_away() {
     let without_line = forgotten().lines().skip(1).collect::<Vec<_>>().join("\n");
     for text in [forgotten(), without_line.replace(&id(1), "-")] {
-        let answer = answer(&cluster(&text));
-        says(&answer, "step 2 10.0.0.4:6379 ");
+        let answer = answer(&told(cluster(&text), &["10.0.0.4:6379"], &[]));
+        says(&answer, "Promote r1.");
         says(&answer, "try CLUSTER FAILOVER TAKEOVER");
         says(&answer, "on 10.0.0.2:6379 has_no_keys 0-5460");
         assert!(!answer.contains("Give "), "{answer}");
@@ -263,15 +270,14 @@ fn a_dead_replica_is_started_only_after_its_files_are_saved_and_its_master_has_s
     let known = cluster(&list(&[(5, ",fail")])).with_config(config, "redis.conf");
     let dead = answer(&known.unwrap());
     let position = |words| dead.find(words).expect(&dead);
-    assert!(
-        position("Copy the data files of 10.0.0.5:6379") < position("has_keys_for 10.0.0.5:6379")
-    );
-    assert!(position("has_keys_for 10.0.0.5:6379") < position("by_hand 'Start 10.0.0.5:6379"));
+    let start = position("by_hand 'Start 10.0.0.5:6379");
+    assert!(position("'Copy the files of 10.0.0.5:6379") < start);
+    assert!(position("has_keys_for 10.0.0.5:6379") < start);
 }
 
 #[test]
 fn a_master_at_a_new_address_is_met_only_if_it_has_the_keys_of_its_replica() {
-    let moved = answer(&cluster(&list(&[(2, ",fail,noaddr")])));
+    let moved = answer(&asked_without_m2(",fail,noaddr"));
     let position = |words| moved.find(words).expect(&moved);
     assert!(position("--until \"has_no_more_keys_than ") < position("CLUSTER MEET"));
 }
@@ -342,10 +348,14 @@ fn of_two_replicas_with_as_many_keys_the_one_with_later_writes_is_promoted() {
         (NodeId::from_hex(id(node).as_bytes()).unwrap(), answers)
     });
     says(
-        &answer(&cluster(&text).with_answers(answers.into())),
-        "If m2 cannot be started: Promote r2b.",
+        &answer(&told(
+            cluster(&text).with_answers(answers.into()),
+            &[],
+            &["m2"],
+        )),
+        "Promote r2b.",
     );
-    assert!(!answer(&cluster(&text)).contains("Promote"));
+    assert!(!answer(&told(cluster(&text), &[], &["m2"])).contains("Promote"));
 }
 
 #[test]
@@ -364,16 +374,15 @@ fn a_list_alone_never_chooses_between_a_dead_master_and_its_replica() {
     for settings in ["appendonly yes", "appendonly no\nsave \"\""] {
         let known = cluster(&list(&[(2, ",fail")]));
         let config = format!("cluster-enabled yes\n{settings}");
-        let dead = answer(&known.with_config(&config, "redis.conf").unwrap());
-        says(
-            &dead,
-            "Let redrill ask all nodes, to see which copy is the newest. Do not start m2 yet",
-        );
-        says(&dead, "If m2 cannot be started: Promote r2.");
+        let known = known.with_config(&config, "redis.conf").unwrap();
+        let dead = answer(&known);
+        says(&dead, "Keep the master m2 stopped");
+        says(&dead, "Let redrill ask all nodes, to see which copy is the");
         assert!(
-            !dead.contains("Start m2") && dead.matches("Promote r2").count() == 1,
+            !dead.contains("Start m2") && !dead.contains("Promote"),
             "{dead}"
         );
+        says(&answer(&told(known, &[], &["m2"])), "Promote r2.");
     }
 }
 
@@ -469,17 +478,16 @@ fn a_missing_replica_is_damage_only_if_other_masters_have_one() {
 
 #[test]
 fn the_slots_of_a_dead_shard_are_given_away_only_if_none_of_its_nodes_can_start() {
-    let dead = answer(&cluster(&list(&[(2, ",fail"), (5, ",fail")])));
-    says(&dead, "Look at the files of m2 and r2");
-    says(
-        &dead,
-        "If m2 cannot be started, and r2 can be started: Start r2. Promote r2.",
-    );
-    says(
-        &dead,
-        "If neither m2 nor r2 can be started: Give the slots of m2",
-    );
-    assert_eq!(dead.matches(": Give the slots").count(), 1, "{dead}");
+    for (gone, way) in [
+        (&[][..], "Look at the files of m2 and r2"),
+        (&["m2"], "Promote r2."),
+        (&["m2", "r2"], "Give the slots of m2"),
+    ] {
+        let known = cluster(&list(&[(2, ",fail"), (5, ",fail")]));
+        let dead = answer(&told(known, &[], gone));
+        says(&dead, way);
+        assert_eq!(dead.contains("Give the slots"), gone.len() == 2, "{dead}");
+    }
 }
 
 #[test]
@@ -529,15 +537,11 @@ fn the_operator_is_told_to_wait_only_while_a_failover_can_still_be_in_progress()
 
 #[test]
 fn a_master_without_address_has_a_repair_for_each_cause() {
-    let answer = answer(&cluster(&list(&[(2, ",fail,noaddr")])));
-    says(
-        &answer,
-        "If m2 runs at another address, with its files: Tell the cluster",
-    );
-    says(
-        &answer,
-        "If m2 came back without its nodes.conf: Promote r2",
-    );
+    let known = asked_without_m2(",fail,noaddr");
+    let moved = answer(&known);
+    says(&moved, "Tell the cluster");
+    says(&moved, "--gone m2");
+    says(&answer(&told(known, &[], &["m2"])), "Promote r2");
 }
 
 #[test]

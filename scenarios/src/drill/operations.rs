@@ -71,3 +71,13 @@ impl Operations {
         self.config_file == ConfigFile::None || self.arguments.iter().any(|name| name == directive)
     }
 }
+
+/// How we have reached a real node, if that differs from its address in the cluster. No drill has this, because it holds
+/// only on the machine that has asked.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Reached {
+    pub(crate) host: String,
+    pub(crate) port: u16,
+    /// If the node has moved, so that the others must use this address too.
+    pub(crate) new_ip: Option<std::net::IpAddr>,
+}

@@ -33,6 +33,13 @@ pub(crate) fn cluster(text: &str) -> RealCluster {
     RealCluster::parse(text, "nodes.txt").unwrap()
 }
 
+/// With what `--keep` and `--gone` say.
+pub(crate) fn told(mut cluster: RealCluster, keep: &[&str], gone: &[&str]) -> RealCluster {
+    let owned = |names: &[&str]| Vec::from_iter(names.iter().map(ToString::to_string));
+    cluster.tell(&owned(keep), &owned(gone)).unwrap();
+    cluster
+}
+
 fn configured(engine: &str, files: &[&str]) -> RealCluster {
     let mut cluster = cluster(&list(&[]));
     for (text, number) in files.iter().zip(1..) {
@@ -272,7 +279,8 @@ fn nodes_are_in_their_availability_zone() {
 #[test]
 fn suspected_masters_are_lost_if_no_majority_is_left() {
     for flags in [",fail?", ",fail"] {
-        let made = made(&cluster(&list(&[(2, ",fail?"), (3, flags)])));
+        let known = cluster(&list(&[(2, ",fail?"), (3, flags)]));
+        let made = made(&told(known, &[], &["m2", "m3"]));
         says(&made.problems, "m2 and m3 do not run");
         says(&made.problems, "Promote r2 and r3");
         says(&made.problems, "CLUSTER FAILOVER TAKEOVER");
@@ -303,6 +311,7 @@ fn a_suspected_master_that_answers_gets_no_takeover() {
 fn a_repair_names_the_replicas_of_its_shard_that_stay_barred() {
     for (replica, is_named) in [(5, true), (6, false)] {
         let broken = cluster(&list(&[(2, ",fail"), (replica, ",nofailover")]));
+        let broken = told(broken, &[], &["m2"]);
         let scripts = broken.examine("made", &[]).unwrap().repair_scripts();
         assert_eq!(scripts[0].contains("no-failover stays yes on"), is_named);
     }

@@ -65,6 +65,7 @@ impl Layout {
     fn read_again(&self, keys: Table) -> Result<Self, String> {
         Ok(Self {
             real_names: self.real_names.clone(),
+            reached: self.reached.clone(),
             ..Self::read(keys, self.servers.clone(), self.hosts.clone())?
         })
     }

@@ -20,6 +20,7 @@ use toml::Table;
 
 use crate::drill::node_patterns::{NodeNames, ZoneRule};
 use crate::drill::operations::Operations;
+use crate::drill::operations::Reached;
 use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;
 use crate::drill::{Condition, DrillFile, NextStart, Trouble, is_of_cluster};
@@ -40,6 +41,8 @@ pub(crate) struct Layout {
     state: OnceLock<State>,
     /// Empty unless the result is for people who know the real nodes.
     pub(crate) real_names: RealNames,
+    /// By name, the nodes that have just answered at another address than their own.
+    pub(crate) reached: BTreeMap<String, Reached>,
 }
 
 /// A host or a zone.
@@ -89,6 +92,7 @@ impl Layout {
             unknowns: parsed.unknowns,
             state: OnceLock::new(),
             real_names: RealNames::default(),
+            reached: BTreeMap::new(),
         })
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::slice;
 
 use redrill::internal::{Examined, Scripts};
-use redrill::reports::diagnostics::{self, NextStep, Screen, Sentence, View};
+use redrill::reports::diagnostics::{self, CopyRow, Diagnostic, Screen, View};
 use redrill_node::NodeId;
 use toml::Table;
 
@@ -18,18 +18,28 @@ pub(crate) struct Answer {
     pub(crate) warnings: Vec<String>,
     /// The diagnosis and the repairs, as printed.
     pub(crate) problems: String,
-    pub(crate) repairs: Vec<Repair>,
+    pub(crate) steps: Vec<Step>,
     /// The short result, for the story.
     pub(crate) shown: String,
     /// The nodes whose files it asks for.
     pub(crate) files_of: Vec<String>,
     asks_nodes: bool,
     pub(crate) asks_for_unlisted: bool,
-    /// The nodes that its table of copies has as down.
+    /// Whether its last step is to come back.
+    pub(crate) asks_again: bool,
+    /// Whether its table has a shard in which no copy is marked, although there is one.
+    pub(crate) is_undecided: bool,
+    /// The nodes that its table of copies has as down, and those of them that it keeps.
     pub(crate) in_files: Vec<String>,
+    to_start: Vec<String>,
     /// By the names that the answer uses.
     ids: BTreeMap<String, NodeId>,
     placeholders: Vec<String>,
+}
+
+pub(crate) enum Step {
+    ByHand(String),
+    Script(Repair),
 }
 
 pub(crate) struct Repair {
@@ -44,8 +54,39 @@ pub(crate) fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// The operator reads only what the short result shows.
+fn steps(shown: &[Diagnostic], scripts: &[String]) -> Vec<Step> {
+    let all = shown.iter().flat_map(|diagnostic| &diagnostic.next_steps);
+    let each = all.map(|step| {
+        let script = step.commands.iter().find_map(|line| {
+            let (number, _) = line.strip_prefix("sh ")?.split_once(".sh --check")?;
+            scripts.get(number.parse::<usize>().ok()?)
+        });
+        let words = step.sentence().in_drill();
+        let Some(script) = script else {
+            return Step::ByHand(words);
+        };
+        Step::Script(Repair {
+            when: step.when.as_ref().map(|when| when.in_drill()),
+            words,
+            cautions: step.cautions.len(),
+            script: script.clone(),
+        })
+    });
+    each.collect()
+}
+
+fn is_undecided(copies: &[&CopyRow]) -> bool {
+    copies
+        .chunk_by(|one, next| one.shard == next.shard)
+        .any(|shard| {
+            let is_there = |copy: &&CopyRow| !copy.recent.starts_with("gone");
+            shard.iter().any(is_there) && shard.iter().all(|copy| !copy.is_kept)
+        })
+}
+
 impl Answer {
-    /// `gone` are ids for `--gone`. The operator leaves out those that redrill refuses, because their shard is up again.
+    /// `gone` are nodes for `--gone`. The operator leaves out those that redrill refuses, because their shard is up again.
     pub(crate) fn to(collected: &Collected, gone: &[String]) -> Self {
         let known = collected.known.clone().map(|mut known| {
             let is_taken = |id: &&String| known.clone().tell(&[], slice::from_ref(id)).is_ok();
@@ -53,27 +94,43 @@ impl Answer {
             known.tell(&[], &gone).unwrap();
             known
         });
-        let examined = match known.and_then(|known| known.examine("broken", &[])) {
-            Ok(examined) => examined,
-            Err(error) => {
-                return Self {
-                    refusal: Some(error.to_string()),
-                    ..Self::default()
-                };
-            }
-        };
-        let outage = examined.outage(&Scripts::default());
-        let copies = outage.iter().flat_map(|outage| &outage.copies);
-        let in_files = copies.filter(|copy| copy.place == "files");
-        let in_files = in_files.map(|copy| copy.node.in_drill()).collect();
-        let screen = Screen::new(diagnostics::Answer::new(Vec::from_iter(outage), "", ""));
+        match known.and_then(|known| known.examine("broken", &[])) {
+            Ok(examined) => Self::of(examined),
+            Err(error) => Self {
+                refusal: Some(error.to_string()),
+                ..Self::default()
+            },
+        }
+    }
+
+    fn of(examined: Examined) -> Self {
+        let scripts = examined.repair_scripts();
+        let paths = (0..scripts.len()).map(|index| format!("{index}.sh").into());
+        let shown = Vec::from_iter(examined.way(&Scripts {
+            repairs: paths.collect(),
+            ..Scripts::default()
+        }));
+        let copies: Vec<&CopyRow> = shown.iter().flat_map(|found| &found.copies).collect();
+        let in_files = copies.iter().filter(|copy| copy.place == "files");
+        let to_start = in_files.clone().filter(|copy| copy.is_kept);
+        let steps = steps(&shown, &scripts);
+        let screen = Screen::new(diagnostics::Answer::new(shown.clone(), "", ""));
         let Examined {
             drill,
-            repairs,
             diagnosis,
             inquiry,
             ..
         } = examined;
+        let mut advice = diagnosis
+            .troubles
+            .iter()
+            .flat_map(|found| &found.next_steps);
+        let is_sent_to_nodes = shown.is_empty()
+            && advice.any(|step| {
+                step.commands
+                    .iter()
+                    .any(|line| line.starts_with("redrill incident"))
+            });
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let placeholders = nodes.clone().filter(|node| node.get("id").is_none());
@@ -89,13 +146,16 @@ impl Answer {
         Self {
             refusal: None,
             warnings: drill.warnings,
-            repairs: repairs.iter().map(as_shown).collect(),
+            asks_again: matches!(steps.last(), Some(Step::ByHand(text)) if text.contains("sk redrill again")),
+            steps,
+            is_undecided: is_undecided(&copies),
             problems,
             shown: screen.opening(View::default()),
             files_of: inquiry.files_of,
-            asks_nodes: inquiry.asks_nodes,
+            asks_nodes: inquiry.asks_nodes || is_sent_to_nodes,
             asks_for_unlisted: inquiry.of_unlisted.is_some(),
-            in_files,
+            in_files: in_files.map(|copy| copy.node.in_drill()).collect(),
+            to_start: to_start.map(|copy| copy.node.in_drill()).collect(),
             ids: ids.collect(),
             placeholders: placeholders.collect(),
         }
@@ -107,12 +167,69 @@ impl Answer {
         !self.problems.is_empty() && warnings.any(|warning| warning.contains("check the network"))
     }
 
+    /// Whether it has a step with these words.
+    pub(crate) fn says(&self, words: &str) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| matches!(step, Step::ByHand(text) if text.contains(words)))
+    }
+
+    /// Whether a node runs that its table has as stopped.
+    pub(crate) fn takes_running_for_stopped(
+        &self,
+        cluster: &Cluster<'_>,
+        can_start: &[bool],
+    ) -> bool {
+        let mut names = self.in_files.iter();
+        names.any(|name| self.fate(name, cluster, can_start) == Fate::Runs)
+    }
+
+    /// Whether this step says to keep a node stopped that has started meanwhile.
+    pub(crate) fn holds_running_node(&self, step: &str, cluster: &Cluster<'_>) -> bool {
+        let names = step
+            .strip_prefix("Keep ")
+            .and_then(|rest| rest.split_once(" stopped"));
+        let mut nodes = names
+            .into_iter()
+            .flat_map(|(names, _)| self.named_in(names, cluster));
+        nodes.any(|node| cluster.address(node).is_some())
+    }
+
     pub(crate) fn asks_for_look(&self) -> bool {
         self.asks_nodes || !self.files_of.is_empty()
     }
 
-    pub(crate) fn id(&self, name: &str) -> Option<NodeId> {
-        self.ids.get(name).copied()
+    pub(crate) fn repairs(&self) -> impl Iterator<Item = &Repair> {
+        self.steps.iter().filter_map(|step| match step {
+            Step::Script(repair) => Some(repair),
+            Step::ByHand(_) => None,
+        })
+    }
+
+    /// How `--gone` takes a node.
+    pub(crate) fn word_for(&self, name: &str) -> String {
+        self.ids
+            .get(name)
+            .map_or(name.to_owned(), NodeId::to_string)
+    }
+
+    /// Whether the files of a node, which have this id, are those that the answer means. A master that no list has is
+    /// named without an id.
+    pub(crate) fn is_about(
+        &self,
+        name: &str,
+        node: usize,
+        id: NodeId,
+        cluster: &Cluster<'_>,
+    ) -> bool {
+        let was_master = || {
+            cluster
+                .last_state(node)
+                .is_some_and(|last| last.id == id && !last.slots.is_empty())
+        };
+        match self.ids.get(name) {
+            Some(listed) => *listed == id,
+            None => !self.lists(node, cluster) && was_master(),
+        }
     }
 
     pub(crate) fn node(&self, name: &str, cluster: &Cluster<'_>) -> Option<usize> {
@@ -143,19 +260,16 @@ impl Answer {
             .collect()
     }
 
-    /// Those without a condition, and the first one whose condition is true.
-    pub(crate) fn chosen(&self, cluster: &Cluster<'_>, can_start: &[bool]) -> Vec<&Repair> {
-        let mut has_chosen = false;
-        let chosen = self.repairs.iter().filter(|repair| {
-            let Some(condition) = &repair.when else {
-                return true;
-            };
-            condition
-                .split(", and ")
-                .all(|part| self.is_true(part, cluster, can_start))
-                && !std::mem::replace(&mut has_chosen, true)
-        });
-        chosen.collect()
+    /// Whether the nodes whose files it keeps can start, or run elsewhere.
+    pub(crate) fn is_possible(&self, cluster: &Cluster<'_>, can_start: &[bool]) -> bool {
+        let mut names = self.to_start.iter();
+        names.all(|name| self.fate(name, cluster, can_start) != Fate::Gone)
+    }
+
+    /// Whether its condition is true.
+    pub(crate) fn fits(&self, repair: &Repair, cluster: &Cluster<'_>, can_start: &[bool]) -> bool {
+        let mut parts = repair.when.iter().flat_map(|when| when.split(", and "));
+        parts.all(|part| self.is_true(part, cluster, can_start))
     }
 
     fn is_true(&self, condition: &str, cluster: &Cluster<'_>, can_start: &[bool]) -> bool {
@@ -163,21 +277,17 @@ impl Answer {
             return !self.is_true(&format!("{names} can be started"), cluster, can_start);
         }
         let forms = [
-            ("neither ", " can be started", Fate::Gone),
-            ("none of ", " can be started", Fate::Gone),
-            ("", " can be started", Fate::CanStart),
-            ("", " cannot be started", Fate::Gone),
-            ("", " came back without its nodes.conf", Fate::Gone),
-            ("", " came back without their nodes.conf", Fate::Gone),
-            ("", " run at other addresses, with their files", Fate::Runs),
-            ("", " runs at another address, with its files", Fate::Runs),
-            ("", " can be found at a new address", Fate::Runs),
+            (" can be started", Fate::CanStart),
+            (" cannot be started", Fate::Gone),
+            (" run at other addresses, with their files", Fate::Runs),
+            (" runs at another address, with its files", Fate::Runs),
+            (" can be found at a new address", Fate::Runs),
         ];
-        let found = forms.into_iter().find_map(|(start, end, fate)| {
-            Some((condition.strip_prefix(start)?.strip_suffix(end)?, fate))
-        });
+        let found = forms
+            .into_iter()
+            .find_map(|(end, fate)| Some((condition.strip_suffix(end)?, fate)));
         let (names, fate) = found.unwrap_or_else(|| panic!("an unknown condition: {condition}"));
-        let names = names.replace(" and ", ", ").replace(" nor ", ", ");
+        let names = names.replace(" and ", ", ");
         names
             .split(", ")
             .all(|name| self.fate(name, cluster, can_start) == fate)
@@ -185,7 +295,9 @@ impl Answer {
 
     fn fate(&self, name: &str, cluster: &Cluster<'_>, can_start: &[bool]) -> Fate {
         let Some(node) = self.node(name, cluster) else {
-            return Fate::Gone;
+            let mut unlisted = self.named_in(name, cluster).into_iter();
+            let is_there = unlisted.any(|node| can_start[node] || cluster.address(node).is_some());
+            return if is_there { Fate::CanStart } else { Fate::Gone };
         };
         let last_id = cluster.last_state(node).map(|state| state.id);
         match cluster.state_of(node) {
@@ -202,18 +314,4 @@ enum Fate {
     CanStart,
     /// It cannot be started, or its process has another id now.
     Gone,
-}
-
-/// The operator reads only what the short result shows.
-fn as_shown(repair: &redrill::internal::Repair) -> Repair {
-    let step = NextStep {
-        when: repair.when.clone(),
-        ..repair.advice.next_step(None)
-    };
-    Repair {
-        when: repair.when.as_ref().map(Sentence::in_drill),
-        words: step.sentence().in_drill(),
-        cautions: step.cautions.len(),
-        script: repair.advice.script.clone().unwrap(),
-    }
 }

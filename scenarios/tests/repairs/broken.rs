@@ -11,7 +11,8 @@ use crate::writes::Writes;
 pub(crate) struct Broken {
     /// A list from before the first fault.
     pub(crate) healthy: Option<Collected>,
-    pub(crate) collected: Collected,
+    /// `None` if no node answers.
+    pub(crate) collected: Option<Collected>,
     pub(crate) past: Past,
 }
 
@@ -25,18 +26,18 @@ pub(crate) struct Past {
     pub(crate) writes: Writes,
 }
 
-/// `None` if the cluster does not form, or no node of it answers in the end.
+/// `None` if the cluster does not form.
 pub(crate) fn with_broken<T>(
     case: &Case,
     work: impl FnOnce(&mut Cluster<'_>, &Broken) -> T,
 ) -> Option<T> {
-    let result = steer(&case.scenario, case.seed, |cluster| {
+    steer(&case.scenario, case.at.seed, |cluster| {
         let healthy = collect(cluster, Evidence::OneList, case, &Added::default());
         let first = keys::write(cluster);
         let at_start = std::mem::take(&mut cluster.asked);
         let_it_break(cluster, case);
         let looked_ms = cluster.now_ms();
-        let collected = collect(cluster, case.evidence, case, &Added::default())?;
+        let collected = collect(cluster, case.at.evidence, case, &Added::default());
         let writes = Writes::of(cluster, &first);
         hesitate(cluster, case);
         let past = Past {
@@ -46,21 +47,20 @@ pub(crate) fn with_broken<T>(
             acted_us: cluster.now_us(),
             writes,
         };
-        Some(work(
+        work(
             cluster,
             &Broken {
                 healthy,
                 collected,
                 past,
             },
-        ))
-    });
-    result.flatten()
+        )
+    })
 }
 
 impl Past {
     pub(crate) fn repeat<T>(&self, case: &Case, work: impl FnOnce(&mut Cluster<'_>) -> T) -> T {
-        let result = steer(&case.scenario, case.seed, |cluster| {
+        let result = steer(&case.scenario, case.at.seed, |cluster| {
             ask_again(cluster, &self.at_start);
             let_it_break(cluster, case);
             ask_again(cluster, &self.for_evidence);
@@ -79,14 +79,14 @@ fn ask_again(cluster: &mut Cluster<'_>, questions: &[(usize, String)]) {
 }
 
 fn let_it_break(cluster: &mut Cluster<'_>, case: &Case) {
-    while cluster.now_ms() < case.looks_at_ms {
+    while cluster.now_ms() < case.at.looks_at_ms {
         cluster.sleep(100);
     }
     cluster.act(StepAction::Load { factor: 0.0 });
 }
 
 fn hesitate(cluster: &mut Cluster<'_>, case: &Case) {
-    if case.hesitates {
-        cluster.comes_up(case.patience_ms);
+    if case.at.hesitates {
+        cluster.comes_up(case.at.patience_ms);
     }
 }

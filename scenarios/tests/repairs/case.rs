@@ -2,6 +2,7 @@
 
 use redrill::sim::scenario::{ClientSpec, Keys, Scenario, StepAction, Workload};
 use redrill::{Drill, RealServers};
+use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;
 
@@ -14,6 +15,13 @@ const WRITES_PER_S: f64 = 5.0;
 pub(crate) struct Case {
     pub(crate) drill: String,
     pub(crate) scenario: Scenario,
+    pub(crate) at: Circumstances,
+}
+
+/// What a drill does not say.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub(crate) struct Circumstances {
     pub(crate) seed: u64,
     /// When the operator collects the evidence.
     pub(crate) looks_at_ms: u64,
@@ -28,6 +36,12 @@ pub(crate) struct Case {
     pub(crate) hesitates: bool,
     /// A cluster that is down for so long stays down.
     pub(crate) patience_ms: u64,
+    /// By node, the host that starts it together with its others. If this is empty, each node starts alone.
+    #[serde(default)]
+    pub(crate) hosts: Vec<usize>,
+    /// Whether the nodes are just below their `maxmemory`.
+    #[serde(default)]
+    pub(crate) is_memory_full: bool,
 }
 
 impl Case {

@@ -1,7 +1,7 @@
 //! The simulated cluster that broke. Time passes only when the test says so, so a seed repeats however long the test takes.
 
 use std::cell::Ref;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
@@ -11,8 +11,11 @@ use redrill::sim::scenario::{
     CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
 };
 use redrill::sim::state::{ClusterState, NodeState};
-use redrill::sim::trace::{Event, NodeInfo, Record};
+use redrill::sim::trace::{Event, NodeInfo, ProcessChange, Record};
 use redrill_node::NodeId;
+
+/// A held node that the drill starts runs for at most so long.
+const HOLD_US: u64 = 10_000;
 
 /// What `redis-cli` would print. An error is that of the server, or says why there was no reply.
 pub(crate) type Reply = Result<String, String>;
@@ -44,6 +47,8 @@ pub(crate) struct Cluster<'a> {
     ids: BTreeMap<NodeId, usize>,
     last_states: BTreeMap<usize, NodeState>,
     last_addresses: BTreeMap<usize, SocketAddr>,
+    /// The stopped nodes whose automatic start is off.
+    held: BTreeSet<usize>,
 }
 
 /// Runs the scenario as long as `operate` takes. `None` if the cluster does not form.
@@ -72,6 +77,7 @@ pub(crate) fn steer<T>(
                 ids: BTreeMap::new(),
                 last_states: BTreeMap::new(),
                 last_addresses: BTreeMap::new(),
+                held: BTreeSet::new(),
             };
             result = operate.take().map(|operate| operate(&mut cluster));
             cluster.controls.abort()
@@ -151,25 +157,95 @@ impl Cluster<'_> {
         self.sleep(1);
     }
 
+    pub(crate) fn hold(&mut self, node: usize) {
+        self.held
+            .extend(self.address(node).is_none().then_some(node));
+    }
+
+    pub(crate) fn is_held(&self, node: usize) -> bool {
+        self.held.contains(&node)
+    }
+
+    /// A value of `appendonly` is for this start only, as on a command line.
+    pub(crate) fn start_with(&mut self, node: usize, appendonly: Option<&str>) {
+        let usual = if self.scenario.config_of(node).appendonly {
+            "yes"
+        } else {
+            "no"
+        };
+        let Some(value) = appendonly.filter(|value| *value != usual) else {
+            return self.start(node);
+        };
+        let on = self.selector(node);
+        let edit = |value: &str| StepAction::EditConfig {
+            directive: "appendonly".to_owned(),
+            value: value.to_owned(),
+            on: on.clone(),
+        };
+        self.act(edit(value));
+        self.start(node);
+        self.act(edit(usual));
+    }
+
+    /// As an operator does, so that it saves its data.
+    pub(crate) fn restart(&mut self, node: usize) {
+        let (target, change) = (self.selector(node), NodeChange::default());
+        self.act(StepAction::Restart { target, change });
+    }
+
     pub(crate) fn start(&mut self, node: usize) {
+        self.held.remove(&node);
         if self.address(node).is_none() {
-            let (target, change) = (self.selector(node), NodeChange::default());
-            self.act(StepAction::Restart { target, change });
+            self.restart(node);
         }
     }
 
-    pub(crate) fn kill(&mut self, node: usize) {
-        self.act(StepAction::Crash {
+    fn crash(&self, node: usize, how: CrashKind) -> StepAction {
+        StepAction::Crash {
             target: self.selector(node),
-            how: CrashKind::Kill,
+            how,
             restart_after_us: None,
             change: NodeChange::default(),
-        });
+        }
     }
 
+    pub(crate) fn end(&mut self, node: usize, how: CrashKind) {
+        self.act(self.crash(node, how));
+    }
+
+    /// A step of the drill stands for the supervisor of a node. We cannot remove it, so we undo it for a held node.
     pub(crate) fn sleep(&mut self, ms: u64) {
-        self.controls.advance_to(self.controls.now_us() + ms * 1000);
+        let end_us = self.controls.now_us() + ms * 1000;
+        while !self.held.is_empty() && self.controls.now_us() + HOLD_US < end_us {
+            self.controls.advance_to(self.controls.now_us() + HOLD_US);
+            let mut held = self.held.iter().copied();
+            if let Some(node) = held.find(|node| self.address(*node).is_some()) {
+                self.begin(self.crash(node, CrashKind::Kill));
+            }
+        }
+        self.controls.advance_to(end_us);
         self.look();
+    }
+
+    /// Each running master with slots, and each of its replicas that has been stopped since before its last start.
+    pub(crate) fn restarted_beside_stopped(&self) -> Vec<(usize, usize)> {
+        let last_start_or_end_us = |wanted: usize| {
+            let records = self.records();
+            let own = records.iter().rfind(|record| {
+                matches!(&record.event, Event::Process { node, change: ProcessChange::Started | ProcessChange::Crashed(_), .. }
+                    if usize::from(*node) == wanted)
+            });
+            own.map(|record| record.at_us)
+        };
+        let stopped = self.nodes().filter(|node| self.address(*node).is_none());
+        let pairs = stopped.filter_map(|replica| {
+            let id = self.last_state(replica)?.replica_of?;
+            let mut masters = self.masters().into_iter();
+            let master = masters.find(|master| self.state_of(*master).unwrap().id == id)?;
+            (last_start_or_end_us(master) > last_start_or_end_us(replica))
+                .then_some((master, replica))
+        });
+        pairs.collect()
     }
 
     pub(crate) fn now_ms(&self) -> u64 {

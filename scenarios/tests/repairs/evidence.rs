@@ -5,12 +5,14 @@ use redrill::import::{
 };
 use redrill::internal::Material;
 use redrill_node::Slot;
+use serde::{Deserialize, Serialize};
 
 use crate::case::Case;
 use crate::cluster::Cluster;
 use crate::keys;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Evidence {
     /// `CLUSTER NODES` of one node.
     OneList,
@@ -43,7 +45,7 @@ pub(crate) fn collect(
 ) -> Option<Collected> {
     let mut nodes = cluster.members();
     nodes.retain(|node| cluster.state_of(*node).unwrap().knows > 1);
-    nodes.sort_by_key(|node| *node < case.witness);
+    nodes.sort_by_key(|node| *node < case.at.witness);
     let mut lists = nodes
         .into_iter()
         .filter_map(|node| Some((node, cluster.ask(node, "CLUSTER NODES").ok()?)));
@@ -55,14 +57,29 @@ pub(crate) fn collect(
         Evidence::OneList | Evidence::Lists => known.with_engine(cluster.scenario.engine),
         Evidence::Live => live(cluster, known, asked, &added.addresses, &mut text),
     });
-    let known = known.map(|known| match &case.config {
+    Some(completed(known, text, case, added))
+}
+
+/// For a cluster in which no node runs.
+pub(crate) fn of_state_file(text: &str, case: &Case, added: &Added) -> Collected {
+    let known = RealCluster::parse_state_file(text, "nodes.conf");
+    completed(known, text.to_owned(), case, added)
+}
+
+fn completed(
+    known: Result<RealCluster, ImportError>,
+    text: String,
+    case: &Case,
+    added: &Added,
+) -> Collected {
+    let known = known.map(|known| match &case.at.config {
         Some(config) => known.with_config(config, "redis.conf").unwrap(),
         None => known,
     });
     let mut material = Material::default();
     material.add("files.txt", &added.looks.concat());
     let known = known.map(|known| material.sort(Some(known)).cluster);
-    Some(Collected { text, known })
+    Collected { text, known }
 }
 
 fn live(
@@ -108,6 +125,10 @@ fn answers(cluster: &mut Cluster<'_>, address: &str, text: &mut String) -> NodeA
     answers.set_info(&info);
     let list = cluster.ask(node, "CLUSTER NODES").unwrap_or_default();
     answers.set_nodes(&list);
+    if answers.lists_silent_peer() {
+        let shards = cluster.ask(node, "CLUSTER SHARDS").unwrap_or_default();
+        answers.set_shards(&shards.split_whitespace().collect::<Vec<_>>());
+    }
     *text += &format!("\n{address}:\n{list}");
     let config = cluster.ask(node, "CONFIG GET *").unwrap_or_default();
     let lines: Vec<&str> = config.split('\n').collect();

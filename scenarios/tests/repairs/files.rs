@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill::sim::scenario::{Selector, StepAction};
+use redrill::sim::scenario::{CrashKind, Selector, StepAction};
 use redrill_node::NodeId;
 
 use crate::broken::Past;
@@ -16,9 +16,14 @@ use crate::writes::Writes;
 
 const MOST_LOADING_S: usize = 600;
 
+/// Of a command in an append-only file.
+const WRITE_BYTES: usize = 70;
+
 pub(crate) struct Files {
     pub(crate) id: NodeId,
     pub(crate) keys: Keys,
+    /// Its `nodes.conf`.
+    pub(crate) state_file: String,
     /// The fields of its line.
     fields: String,
 }
@@ -31,14 +36,32 @@ pub(crate) fn read(case: &Case, past: &Past) -> BTreeMap<usize, Files> {
             to: Selector::All,
             port: None,
         });
-        for node in cluster.nodes().filter(|node| case.can_start[*node]) {
-            cluster.start(node);
+        let is_stopped =
+            |node: &usize| cluster.address(*node).is_none() && case.at.can_start[*node];
+        let stopped: Vec<usize> = cluster.nodes().filter(is_stopped).collect();
+        for node in &stopped {
+            cluster.start(*node);
         }
         cluster.sleep(2000);
-        let each = cluster.nodes();
-        each.filter_map(|node| Some((node, of_node(cluster, node, &past.writes)?)))
-            .collect()
+        let each = cluster.nodes().filter_map(|node| {
+            let files = of_node(cluster, node, &past.writes)?;
+            let may_have_more = stopped.contains(&node) && files.keys.is_empty();
+            let other = may_have_more.then(|| beside_empty_file(cluster, node, &past.writes));
+            Some((node, other.flatten().unwrap_or(files)))
+        });
+        each.collect()
     })
+}
+
+/// With `appendonly yes`, a node ignores its snapshot.
+fn beside_empty_file(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Files> {
+    if !cluster.scenario.config_of(node).appendonly {
+        return None;
+    }
+    cluster.end(node, CrashKind::Kill);
+    cluster.start_with(node, Some("no"));
+    cluster.sleep(2000);
+    of_node(cluster, node, writes)
 }
 
 fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Files> {
@@ -62,7 +85,8 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
     let fields = if keys.is_empty() {
         String::new()
     } else if field("aof_enabled") == Some("1") {
-        format!("aof-time={time_s} aof-bytes={}", keys.len())
+        let (began_s, bytes) = (start_us / 1_000_000, keys.len() * WRITE_BYTES);
+        format!("base-keys=0 base-time={began_s} aof-time={time_s} aof-bytes={bytes}")
     } else {
         let position = position(field).unwrap_or_default();
         format!(
@@ -70,6 +94,11 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
             keys.len()
         )
     };
+    let list = cluster.ask(node, "CLUSTER NODES").ok()?;
+    let lines = list.lines().filter(|line| !line.contains("handshake"));
+    let list: String = lines
+        .map(|line| line.replace(",fail?", "") + "\n")
+        .collect();
     let own = cluster.state_of(node)?;
     let slot = own
         .slots
@@ -78,6 +107,7 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
     Some(Files {
         id: own.id,
         keys,
+        state_file: list + "vars currentEpoch 1000 lastVoteEpoch 0\n",
         fields: format!(
             "at={} {} {fields}",
             unix_us / 1_000_000,

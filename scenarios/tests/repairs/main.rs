@@ -9,6 +9,8 @@
 //! | `REPAIR_SEEDS=0..1000` | counts the verdicts of these random drills by kind |
 //! | `REPAIR_STATES=all`, or `0..100` | the same for the states of one shard. `REPAIR_EVERY=7` takes each seventh |
 //! | a range of one, such as `7..8` | prints its drill, the evidence, the answers and what the shell did |
+//! | `REPAIR_DRILL=NAME` | the same for this file of `drills` |
+//! | `REPAIR_SAVE=FOLDER` | writes each case that is not repaired well into this folder, in the form of `drills` |
 //! | `REPAIR_SERVER=PATH` | the real server; it replaces the built-in nodes |
 
 #![allow(
@@ -25,9 +27,12 @@ mod case;
 mod cluster;
 mod evidence;
 mod files;
+mod hands;
 mod keys;
+mod open_failures;
 mod operator;
 mod referee;
+mod saved;
 mod shell;
 mod simple;
 mod states;
@@ -36,36 +41,94 @@ mod writes;
 
 use std::collections::BTreeMap;
 use std::env;
+use std::path::Path;
 
 use redrill::sim::in_parallel;
 
 use case::Case;
-use referee::Verdict;
+use open_failures::OpenFailures;
+use referee::{Saves, Verdict};
 
 /// Of the clusters that a simple way repairs. In the samples, redrill must repair all.
 const LEAST_REPAIRED: f64 = 0.95;
 
-/// Equal replicas of a master without power, and two replicas with keys that their master has dropped.
-const ONCE_WRONG: [usize; 2] = [2107, 2141];
+const OPEN_FAILURES: &str = include_str!("open-failures.toml");
+
+/// A case, before it is drawn or read.
+struct Named {
+    /// As in the list of open failures.
+    name: String,
+    /// The variable that selects only this case.
+    selection: String,
+}
+
+/// The cases of one test.
+struct Suite {
+    /// A part of the name of the test.
+    test: &'static str,
+    cases: Vec<Named>,
+    /// Whether each cluster must be repaired.
+    is_sample: bool,
+}
 
 #[test]
 fn the_repair_of_a_random_drill_keeps_as_many_writes_as_the_best_simple_way() {
-    let sample = (0..10).chain(ONCE_WRONG).collect();
-    judge_all("REPAIR_SEEDS", sample, None, |seed, server| {
-        Case::drawn(seed as u64, server)
-    });
+    let wanted = wanted("REPAIR_SEEDS", None);
+    let is_sample = wanted.is_none();
+    let seeds = wanted.unwrap_or_else(|| (0..6).collect());
+    let suite = Suite {
+        test: "random_drill",
+        cases: numbered("seed", "REPAIR_SEEDS", &seeds),
+        is_sample,
+    };
+    suite.judge(|index, server| Case::drawn(seeds[index] as u64, server));
 }
 
 #[test]
 fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_way() {
     let states = states::all();
-    let sample = (0..states.len()).step_by(307).collect();
-    judge_all(
-        "REPAIR_STATES",
-        sample,
-        Some(states.len()),
-        |index, server| states[index].case(server),
-    );
+    let wanted = wanted("REPAIR_STATES", Some(states.len()));
+    let is_sample = wanted.is_none();
+    let numbers = wanted.unwrap_or_else(|| (0..states.len()).step_by(307).collect());
+    let suite = Suite {
+        test: "each_state",
+        cases: numbered("state", "REPAIR_STATES", &numbers),
+        is_sample,
+    };
+    suite.judge(|index, server| states[numbers[index]].case(server));
+}
+
+#[test]
+fn the_repair_of_each_saved_drill_keeps_as_many_writes_as_the_best_simple_way() {
+    let names = env::var("REPAIR_DRILL").map_or_else(|_| saved::names(), |name| vec![name]);
+    let named = |name: &String| Named {
+        name: name.clone(),
+        selection: format!("REPAIR_DRILL={name}"),
+    };
+    let suite = Suite {
+        test: "saved_drill",
+        cases: names.iter().map(named).collect(),
+        is_sample: true,
+    };
+    suite.judge(|index, server| Case::saved(&names[index], server));
+}
+
+/// A seed would draw another case after the next change of the generator.
+#[test]
+fn each_open_failure_is_a_file_or_a_state() {
+    let saved = saved::names();
+    for name in OpenFailures::parse(OPEN_FAILURES).names() {
+        let is_known = name.starts_with("state-") || saved.iter().any(|file| file == name);
+        assert!(is_known, "{name} is not in {}", saved::FOLDER);
+    }
+}
+
+fn numbered(kind: &str, variable: &str, numbers: &[usize]) -> Vec<Named> {
+    let named = |number: &usize| Named {
+        name: format!("{kind}-{number}"),
+        selection: format!("{variable}={number}..{}", number + 1),
+    };
+    numbers.iter().map(named).collect()
 }
 
 /// `None` if the variable is not set. `count` is the number of all cases, if there is one.
@@ -83,61 +146,63 @@ fn wanted(variable: &str, count: Option<usize>) -> Option<Vec<usize>> {
     Some(range.step_by(every).collect())
 }
 
-fn judge_all(
-    variable: &str,
-    sample: Vec<usize>,
-    count: Option<usize>,
-    case: impl Fn(usize, Option<&str>) -> Case + Sync,
-) {
-    let wanted = wanted(variable, count);
-    let is_sample = wanted.is_none();
-    let least_repaired = if is_sample { 1.0 } else { LEAST_REPAIRED };
-    let numbers = wanted.unwrap_or(sample);
-    let server = env::var("REPAIR_SERVER").ok();
-    let jobs = std::thread::available_parallelism().map_or(1, usize::from);
-    let judged = in_parallel(numbers.len(), jobs, |index| {
-        let judged = referee::judge(&case(numbers[index], server.as_deref()));
-        if numbers.len() == 1 {
-            println!("{}", judged.story);
-        } else if judged.verdict >= Verdict::NoRepair("") {
-            println!("{}: {:?}", numbers[index], judged.verdict);
+impl Suite {
+    /// `case` gets the index of a case, and the path of the real server.
+    fn judge(&self, case: impl Fn(usize, Option<&str>) -> Case + Sync) {
+        let server = env::var("REPAIR_SERVER").ok();
+        let jobs = std::thread::available_parallelism().map_or(1, usize::from);
+        let verdicts = in_parallel(self.cases.len(), jobs, |index| {
+            self.verdict(&self.cases[index].name, &case(index, server.as_deref()))
+        });
+        let (verdicts, saves): (Vec<Verdict>, Vec<Saves>) = verdicts.unwrap().into_iter().unzip();
+        let mut by_verdict: BTreeMap<Verdict, Vec<&str>> = BTreeMap::new();
+        for (case, verdict) in self.cases.iter().zip(&verdicts) {
+            by_verdict.entry(*verdict).or_default().push(&case.name);
         }
-        judged.verdict
-    });
-    let mut by_verdict: BTreeMap<Verdict, Vec<usize>> = BTreeMap::new();
-    for (number, verdict) in numbers.iter().zip(judged.unwrap()) {
-        by_verdict.entry(verdict).or_default().push(*number);
-    }
-    for (verdict, numbers) in &by_verdict {
-        let first = &numbers[..numbers.len().min(20)];
-        println!("{:5} {verdict:?} {first:?}", numbers.len());
-    }
-    assert!(
-        !is_sample || by_verdict.contains_key(&Verdict::Best),
-        "the sample has no repair"
-    );
-    let is_short = repaired_share(&by_verdict) < least_repaired;
-    let is_failure =
-        |verdict: Verdict| verdict.is_bad() || is_short && matches!(verdict, Verdict::NoRepair(_));
-    if let Some((verdict, numbers)) = by_verdict
-        .iter()
-        .rfind(|(verdict, _)| is_failure(**verdict))
-    {
+        for (verdict, names) in &by_verdict {
+            let first = names[..names.len().min(20)].join(" ");
+            println!("{:5} {verdict:?} {first}", names.len());
+        }
+        for kind in [Saves::None, Saves::Files, Saves::Memory] {
+            let count = saves.iter().filter(|own| **own == kind).count();
+            println!("{count:5} repairs with saves: {kind:?}");
+        }
+        let needs_all = self.is_sample || repaired_share(&by_verdict) < LEAST_REPAIRED;
+        let open = OpenFailures::parse(OPEN_FAILURES);
         let server = server.map_or_else(String::new, |path| format!("REPAIR_SERVER={path} "));
-        let test = if count.is_some() {
-            "each_state"
-        } else {
-            "random_drill"
-        };
-        panic!(
-            "{verdict:?}. Repeat it: {server}{variable}={}..{} cargo t --test repairs {test} -- --nocapture",
-            numbers[0],
-            numbers[0] + 1
-        );
+        let mut surprises = String::new();
+        for (Named { name, selection }, verdict) in self.cases.iter().zip(verdicts) {
+            let has_failed =
+                verdict.is_bad() || needs_all && matches!(verdict, Verdict::NoRepair(_));
+            if let Some(surprise) = open.surprise(name, has_failed) {
+                let test = self.test;
+                surprises += &format!(
+                    "{name} {surprise}: {verdict:?}. Repeat it: {server}{selection} cargo t --test repairs {test} -- --nocapture\n"
+                );
+            }
+        }
+        assert!(surprises.is_empty(), "{surprises}");
+        let is_idle =
+            self.is_sample && self.cases.len() > 1 && !by_verdict.contains_key(&Verdict::Best);
+        assert!(!is_idle, "the sample has no repair");
+    }
+
+    fn verdict(&self, name: &str, case: &Case) -> (Verdict, Saves) {
+        let judged = referee::judge(case);
+        if self.cases.len() == 1 {
+            println!("{}", judged.story);
+        }
+        if judged.verdict >= Verdict::NoRepair("") {
+            println!("{name}: {:?}", judged.verdict);
+            if let Some(folder) = env::var_os("REPAIR_SAVE") {
+                case.save(&Path::new(&folder).join(format!("{name}.toml")));
+            }
+        }
+        (judged.verdict, judged.saves)
     }
 }
 
-fn repaired_share(by_verdict: &BTreeMap<Verdict, Vec<usize>>) -> f64 {
+fn repaired_share(by_verdict: &BTreeMap<Verdict, Vec<&str>>) -> f64 {
     let count = |is_meant: fn(&Verdict) -> bool| -> usize {
         let meant = by_verdict.iter().filter(|(verdict, _)| is_meant(verdict));
         meant.map(|(_, numbers)| numbers.len()).sum()

@@ -1,19 +1,20 @@
-//! Follows redrill: runs the scripts whose conditions are true, looks where it asks for that, and asks again.
+//! Follows redrill: takes the steps of its answer, looks where it asks for that, and asks again.
 
-use std::cell::OnceCell;
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::answer::{Answer, Repair};
+use crate::answer::{Answer, Repair, Step};
 use crate::broken::Broken;
 use crate::case::Case;
 use crate::cluster::Cluster;
-use crate::evidence::{Added, Collected, Evidence, collect};
-use crate::files::{self, Files};
+use crate::evidence::{Added, Collected, Evidence, collect, of_state_file};
+use crate::files::Files;
+use crate::hands::Hands;
 use crate::keys::{self, Keys};
-use crate::shell::paste;
+use crate::shell::{Pasted, Terminal};
 
-const MOST_ROUNDS: usize = 3;
+/// A list, the nodes, their files, the first starts after a power loss, and the repair.
+const MOST_ROUNDS: usize = 6;
+const MOST_SCRIPT_ROUNDS: usize = 3;
 const MOST_CAUTIONS: usize = 2;
 
 pub(crate) struct Operator<'a, 'c> {
@@ -21,10 +22,11 @@ pub(crate) struct Operator<'a, 'c> {
     cluster: &'a mut Cluster<'c>,
     broken: &'a Broken,
     story: &'a mut String,
-    files: OnceCell<BTreeMap<usize, Files>>,
+    hands: Hands<'a>,
     added: Added,
     /// The ids for `--gone`.
     gone: Vec<String>,
+    script_rounds: usize,
     pub(crate) did: Deeds,
 }
 
@@ -36,7 +38,12 @@ pub(crate) struct Deeds {
     pub(crate) is_overtaken: bool,
     /// Whether the last answer calls the cluster down.
     pub(crate) is_called_down: bool,
+    /// Whether it shows copies, and leaves the choice to the operator.
+    pub(crate) is_undecided: bool,
     pub(crate) blames_network: bool,
+    /// Before the outage ends.
+    pub(crate) has_saved_memory: bool,
+    pub(crate) has_saved_files: bool,
     /// A promise that a script or its description has broken.
     pub(crate) breach: Option<&'static str>,
 }
@@ -53,14 +60,54 @@ impl<'a, 'c> Operator<'a, 'c> {
             cluster,
             broken,
             story,
-            files: OnceCell::new(),
+            hands: Hands::new(case, &broken.past),
             added: Added::default(),
             gone: Vec::new(),
+            script_rounds: 0,
             did: Deeds::default(),
         }
     }
 
-    pub(crate) fn read(&mut self, collected: &Collected) -> Answer {
+    /// Returns the first answer. `None` if there is nothing to show to redrill.
+    pub(crate) fn follow(&mut self) -> Option<Answer> {
+        let first = match &self.broken.collected {
+            Some(collected) => self.read(collected),
+            None => self.ask_again()?,
+        };
+        let hidden = self.hidden_by_restarts();
+        let mut is_done = self.round(&first);
+        for _ in 1..MOST_ROUNDS {
+            if is_done || self.script_rounds == MOST_SCRIPT_ROUNDS {
+                break;
+            }
+            let Some(answer) = self.ask_again() else {
+                break;
+            };
+            is_done = self.round(&answer);
+        }
+        if is_done && !self.did.is_undecided {
+            self.check_kept(
+                &hidden,
+                "the start of a replica overwrites its copy without a warning",
+            );
+        }
+        self.did.has_saved_memory = self.hands.has_saved_memory;
+        self.did.has_saved_files = self.hands.has_saved_files;
+        Some(first)
+    }
+
+    fn ask_again(&mut self) -> Option<Answer> {
+        let collected = if self.cluster.members().is_empty() {
+            let mut all = self.hands.files().iter();
+            let (_, files) = all.find(|(_, files)| files.state_file.lines().count() > 2)?;
+            of_state_file(&files.state_file, self.case, &self.added)
+        } else {
+            collect(self.cluster, Evidence::Live, self.case, &self.added)?
+        };
+        Some(self.read(&collected))
+    }
+
+    fn read(&mut self, collected: &Collected) -> Answer {
         let answer = Answer::to(collected, &self.gone);
         let _ = writeln!(
             self.story,
@@ -76,29 +123,13 @@ impl<'a, 'c> Operator<'a, 'c> {
         answer
     }
 
-    pub(crate) fn follow(&mut self, first: &Answer) {
-        let mut is_done = self.round(first);
-        for _ in 1..MOST_ROUNDS {
-            if is_done {
-                return;
-            }
-            let Some(collected) = collect(self.cluster, Evidence::Live, self.case, &self.added)
-            else {
-                return;
-            };
-            let answer = self.read(&collected);
-            is_done = self.round(&answer);
-        }
-    }
-
-    /// Returns whether the cluster is up.
+    /// Returns whether the cluster is up, and the answer wants nothing more.
     fn round(&mut self, answer: &Answer) -> bool {
         self.did.is_called_down = !answer.problems.is_empty();
+        self.did.is_undecided = answer.is_undecided;
         self.did.blames_network = answer.blames_network();
-        let chosen = answer.chosen(self.cluster, &self.case.can_start);
         if answer
-            .repairs
-            .iter()
+            .repairs()
             .any(|repair| repair.cautions > MOST_CAUTIONS)
         {
             self.did.breach = Some("a repair has too many cautions");
@@ -109,14 +140,29 @@ impl<'a, 'c> Operator<'a, 'c> {
             self.look(answer);
             return false;
         }
-        if !chosen.is_empty() {
-            self.run(answer, &chosen);
-        } else if answer.asks_for_look() {
+        let can_start = &self.case.at.can_start;
+        let has_moved = answer.says("run at new addresses")
+            && answer.takes_running_for_stopped(self.cluster, can_start);
+        if has_moved && self.added.addresses.is_empty() {
+            let members = self.cluster.members().into_iter();
+            self.added.addresses = members
+                .filter_map(|node| Some(self.cluster.address(node)?.to_string()))
+                .collect();
+            return false;
+        }
+        if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
             self.look(answer);
             return false;
         }
+        if !self.take_steps(answer) {
+            return false;
+        }
         self.look(answer);
-        self.cluster.comes_up(self.case.patience_ms)
+        let is_up = !answer.asks_again && self.cluster.comes_up(self.case.at.patience_ms);
+        // Each script ends with the request to check the result. That can show more only if a replica waits.
+        is_up
+            && (answer.repairs().next().is_none()
+                || self.hidden_by_restarts().is_subset(&self.hands.saved))
     }
 
     /// Their addresses.
@@ -130,107 +176,133 @@ impl<'a, 'c> Operator<'a, 'c> {
             .collect()
     }
 
-    fn files(&self) -> &BTreeMap<usize, Files> {
-        self.files
-            .get_or_init(|| files::read(self.case, &self.broken.past))
-    }
-
     /// Also finds out which nodes of the table cannot start as themselves.
     fn look(&mut self, answer: &Answer) {
         let names = answer.in_files.iter().chain(&answer.files_of);
-        for (name, id) in names.filter_map(|name| Some((name, answer.id(name)?))) {
-            let node = answer.node(name, self.cluster);
-            let files = node.and_then(|node| self.files().get(&node));
-            match files.filter(|files| files.id == id).map(Files::line) {
+        for name in names {
+            let mut all = self.hands.files().iter();
+            let own =
+                all.find(|(node, files)| answer.is_about(name, **node, files.id, self.cluster));
+            match own.map(|(_, files)| Files::line(files)) {
                 Some(line) if answer.files_of.contains(name) => self.added.looks.push(line),
-                None if answer.in_files.contains(name) => self.gone.push(id.to_string()),
-                Some(_) | None => {}
+                None => self.gone.push(answer.word_for(name)),
+                Some(_) => {}
             }
         }
     }
 
-    fn run(&mut self, answer: &Answer, chosen: &[&Repair]) {
-        let mut copies = self.copies();
-        let needed = self.at_stake(&copies);
-        let mut is_overtaken = false;
-        let mut safe = Keys::new();
-        for repair in chosen {
-            self.did.scripts += 1;
-            let pasted = self.paste(answer, repair, &needed);
-            for work in &pasted.confirmed {
-                let saved = answer.named_in(&work.sentence, self.cluster);
-                safe.extend(
-                    saved
-                        .iter()
-                        .filter_map(|node| copies.remove(node))
-                        .flatten(),
-                );
-            }
-            self.did.has_stopped = pasted.has_stopped;
-            if pasted.has_stopped {
-                is_overtaken = self
-                    .cluster
-                    .has_lost_or_gained_node_since(self.broken.past.looked_ms);
-                break;
+    /// Returns false if the operator sees that the answer is out of date.
+    fn take_steps(&mut self, answer: &Answer) -> bool {
+        let has_scripts = answer.repairs().next().is_some();
+        let needed = has_scripts.then(|| self.at_stake());
+        let needed = needed.unwrap_or_default();
+        for step in &answer.steps {
+            match step {
+                Step::ByHand(text) if answer.holds_running_node(text, self.cluster) => {
+                    return false;
+                }
+                Step::ByHand(text) => self.hands.obey(self.cluster, answer, text),
+                Step::Script(repair)
+                    if !answer.fits(repair, self.cluster, &self.case.at.can_start) => {}
+                Step::Script(repair) => {
+                    self.did.scripts += 1;
+                    self.did.has_stopped = self.paste(answer, repair, &needed).has_stopped;
+                    if self.did.has_stopped {
+                        let looked_ms = self.broken.past.looked_ms;
+                        if self.cluster.has_lost_or_gained_node_since(looked_ms) {
+                            self.did.is_overtaken = true;
+                            return true;
+                        }
+                        break;
+                    }
+                }
             }
         }
-        self.did.is_overtaken |= is_overtaken;
-        // Once the cluster is up, the start of a node overwrites its files.
-        if self.cluster.comes_up(self.case.patience_ms) {
+        if has_scripts {
+            self.script_rounds += 1;
+            self.check_kept(&needed, "a script overwrites a copy without a confirmation");
+        }
+        true
+    }
+
+    /// Once the cluster is up, the start of a node overwrites its files.
+    fn check_kept(&mut self, needed: &Keys, breach: &'static str) {
+        if needed.is_empty() {
+            return;
+        }
+        let mut safe = self.hands.saved.clone();
+        if self.cluster.comes_up(self.case.at.patience_ms) && !self.did.has_stopped {
             safe.extend(keys::copies(self.cluster).anywhere);
         } else {
-            safe.extend(self.copies().into_values().flatten());
+            safe.extend(self.copies());
         }
         let lost: Vec<&String> = needed.difference(&safe).collect();
-        if !lost.is_empty() && !is_overtaken {
+        if !lost.is_empty() {
             let _ = writeln!(self.story, "lost without a confirmation: {lost:?}");
-            self.did.breach = Some("a script overwrites a copy without a confirmation");
+            self.did.breach = Some(breach);
         }
     }
 
-    /// By node, the keys in its memory, or else in its files.
-    fn copies(&mut self) -> BTreeMap<usize, Keys> {
-        let each = self.cluster.nodes().filter_map(|node| {
-            let has_files = self.cluster.address(node).is_some() || self.case.can_start[node];
-            match keys::on(self.cluster, node) {
-                Some(keys) => Some((node, keys)),
-                None if has_files => Some((node, self.files().get(&node)?.keys.clone())),
-                None => None,
-            }
-        });
-        each.collect()
+    /// The keys of all nodes.
+    fn copies(&mut self) -> Keys {
+        let nodes = self.cluster.nodes();
+        nodes
+            .flat_map(|node| self.hands.copy(self.cluster, node))
+            .collect()
     }
 
     /// The writes that have a copy. Those whose slot has been served without them are stale.
-    fn at_stake(&mut self, copies: &BTreeMap<usize, Keys>) -> Keys {
+    fn at_stake(&mut self) -> Keys {
         let served = keys::copies(self.cluster).with_owner;
-        let all = copies.values().flatten().filter(|key| {
+        let mut all = self.copies();
+        all.retain(|key| {
             let has_owner = keys::owner(self.cluster, keys::slot(key)).is_some();
-            self.broken.past.writes.counts(key) && (!has_owner || served.contains(*key))
+            self.broken.past.writes.counts(key) && (!has_owner || served.contains(key))
         });
-        all.cloned().collect()
+        all
+    }
+
+    /// The writes of its own slots that a master has lost at a restart, and that a stopped replica still has.
+    fn hidden_by_restarts(&mut self) -> Keys {
+        let mut hidden = Keys::new();
+        for (master, replica) in self.cluster.restarted_beside_stopped() {
+            let Some(served) = keys::on(self.cluster, master) else {
+                continue;
+            };
+            let mut own = self.hands.copy(self.cluster, replica);
+            own.retain(|key| {
+                let is_of_master = keys::owner(self.cluster, keys::slot(key)) == Some(master);
+                is_of_master && self.broken.past.writes.counts(key) && !served.contains(key)
+            });
+            hidden.extend(own);
+        }
+        hidden
     }
 
     /// If the script asks whether a shard is empty, the operator knows the truth.
-    fn paste(&mut self, answer: &Answer, repair: &Repair, needed: &Keys) -> crate::shell::Pasted {
-        let check = format!("set -- --check\n{}", repair.script);
-        let checked = paste(self.cluster, answer, &check);
-        if !checked.changes.is_empty() {
-            self.did.breach = Some("--check changes the cluster");
-        }
-        let mut pasted = paste(self.cluster, answer, &repair.script);
-        // The script waits for a condition, and the check does not.
-        if checked.has_stopped && !pasted.has_stopped && !pasted.has_waited_first {
-            *self.story += &checked.output;
-            self.did.breach = Some("only --check stops");
-        }
+    fn paste(&mut self, answer: &Answer, repair: &Repair, needed: &Keys) -> Pasted {
+        let is_full = self.case.at.is_memory_full;
+        let mut paste = |start: &str| {
+            Terminal::new(self.cluster, &mut self.hands, answer, is_full)
+                .paste(&format!("{start}\n{}", repair.script))
+        };
+        let checked = paste("set -- --check");
+        let mut pasted = paste("");
+        let is_only_check = checked.has_stopped && !pasted.has_stopped && !pasted.has_waited_first;
         let is_counted = |key: &String| pasted.counted.contains(&keys::slot(key));
         if pasted.has_stopped
             && pasted.output.contains("ACCEPT_EMPTY")
             && !needed.iter().any(is_counted)
         {
-            let accepting = format!("ACCEPT_EMPTY=yes\n{}", repair.script);
-            pasted = paste(self.cluster, answer, &accepting);
+            pasted = paste("ACCEPT_EMPTY=yes");
+        }
+        if !checked.changes.is_empty() {
+            self.did.breach = Some("--check changes the cluster");
+        }
+        // The script waits for a condition, and the check does not.
+        if is_only_check {
+            *self.story += &checked.output;
+            self.did.breach = Some("only --check stops");
         }
         let _ = writeln!(self.story, "---- {}\n{}", repair.words, pasted.output);
         pasted

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use crate::answer::{Answer, one_line};
 use crate::broken::{Broken, Past, with_broken};
 use crate::case::Case;
+use crate::evidence::Collected;
 use crate::operator::{Deeds, Operator};
 use crate::simple::{self, Outcome, Way};
 
@@ -34,8 +35,19 @@ impl Verdict {
     }
 }
 
+/// What the operator had to save.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Saves {
+    NoScript,
+    None,
+    /// Only the files of stopped nodes, which can wait for the end of the outage.
+    Files,
+    Memory,
+}
+
 pub(crate) struct Judged {
     pub(crate) verdict: Verdict,
+    pub(crate) saves: Saves,
     pub(crate) story: String,
 }
 
@@ -52,16 +64,27 @@ struct Followed {
     hides_damage: bool,
     did: Deeds,
     outcome: Outcome,
+    after_restarts: Option<Outcome>,
 }
 
 pub(crate) fn judge(case: &Case) -> Judged {
     let mut story = case.drill.clone();
-    let verdict = verdict(case, &mut story).unwrap_or(Skipped);
-    Judged { verdict, story }
+    let followed = follow(case, &mut story);
+    let saves = match followed.as_ref().map(|followed| &followed.did) {
+        Some(did) if did.scripts > 0 && did.has_saved_memory => Saves::Memory,
+        Some(did) if did.scripts > 0 && did.has_saved_files => Saves::Files,
+        Some(did) if did.scripts > 0 => Saves::None,
+        _ => Saves::NoScript,
+    };
+    let verdict = followed.map_or(Skipped, |followed| verdict(case, &followed, &mut story));
+    Judged {
+        verdict,
+        saves,
+        story,
+    }
 }
 
-fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
-    let followed = follow(case, story)?;
+fn verdict(case: &Case, followed: &Followed, story: &mut String) -> Verdict {
     let past = &followed.past;
     let (ways, waited) = past.repeat(case, |cluster| {
         let ways = simple::ways(cluster, case);
@@ -71,38 +94,44 @@ fn verdict(case: &Case, story: &mut String) -> Option<Verdict> {
         };
         (ways, waited)
     });
-    let _ = writeln!(
-        story,
-        "\nredrill: {:?} {:?}",
-        followed.outcome, followed.did
-    );
-    let _ = writeln!(story, "{:?}: {:?}", Way::Wait, waited.outcome);
+    let _ = writeln!(story, "\nredrill: {} {:?}", followed.outcome, followed.did);
+    if let Some(outcome) = &followed.after_restarts {
+        let _ = writeln!(story, "after a restart of each node: {outcome}");
+    }
+    let _ = writeln!(story, "{:?}: {}", Way::Wait, waited.outcome);
     let mut others = Vec::new();
     for way in ways {
         let outcome = past.repeat(case, |cluster| {
             way.take(cluster, case);
             Outcome::of(cluster, case, &past.writes)
         });
-        let _ = writeln!(story, "{way:?}: {outcome:?}");
-        others.push(outcome);
+        let _ = writeln!(story, "{way:?}: {outcome}");
+        // To stop a master is a way only if that gains writes, and loses none of those that it serves.
+        let gains = outcome.keys.is_superset(&waited.outcome.keys)
+            && outcome.keys.len() > waited.outcome.keys.len();
+        others.extend((way != Way::ReplaceRestarted || gains).then_some(outcome));
     }
-    let of_writes = by_writes(case, &followed, &waited, &others);
-    Some(of_writes.max(wrong_words(&followed, &waited).map_or(of_writes, Wrong)))
+    let of_writes = by_writes(case, followed, &waited, &others);
+    of_writes.max(wrong_words(followed, &waited).map_or(of_writes, Wrong))
 }
 
 fn follow(case: &Case, story: &mut String) -> Option<Followed> {
     with_broken(case, |cluster, broken| {
         let mut operator = Operator::new(case, cluster, broken, story);
-        let first = operator.read(&broken.collected);
-        operator.follow(&first);
-        Followed {
+        let first = operator.follow()?;
+        let (did, writes) = (operator.did, &broken.past.writes);
+        let outcome = Outcome::of(cluster, case, writes);
+        let is_repaired = outcome.is_up && did.scripts > 0;
+        let after_restarts = is_repaired.then(|| Outcome::after_restarts(cluster, case, writes));
+        Some(Followed {
             hides_damage: hides_damage(broken, &first),
             past: broken.past.clone(),
             first,
-            did: operator.did,
-            outcome: Outcome::of(cluster, case, &broken.past.writes),
-        }
-    })
+            did,
+            outcome,
+            after_restarts: after_restarts.flatten(),
+        })
+    })?
 }
 
 /// Whether the lists have a flag that no healthy cluster has, and the answer is that for the healthy cluster.
@@ -116,11 +145,8 @@ fn hides_damage(broken: &Broken, answer: &Answer) -> bool {
         "-<-",
         "slave -",
     ];
-    if !answer.problems.is_empty()
-        || !SIGNS
-            .iter()
-            .any(|sign| broken.collected.text.contains(sign))
-    {
+    let has_sign = |collected: &Collected| SIGNS.iter().any(|sign| collected.text.contains(sign));
+    if !answer.problems.is_empty() || !broken.collected.as_ref().is_some_and(has_sign) {
         return false;
     }
     let healthy = broken.healthy.as_ref().map(|list| Answer::to(list, &[]));
@@ -133,7 +159,12 @@ fn hides_damage(broken: &Broken, answer: &Answer) -> bool {
 
 fn wrong_words(followed: &Followed, waited: &Waited) -> Option<&'static str> {
     let is_certain = one_line(&followed.first.problems).contains("cannot recover by itself.");
+    let mut restarted = followed.after_restarts.iter();
     let all = [
+        (
+            restarted.any(|later| !later.keys.is_superset(&followed.outcome.keys)),
+            "an ordinary restart after the repair loses writes",
+        ),
         (followed.first.refusal.is_some(), "a whole list is refused"),
         (followed.hides_damage, "damage in the list is not reported"),
         (
@@ -159,6 +190,7 @@ fn by_writes(case: &Case, followed: &Followed, waited: &Waited, others: &[Outcom
     if !outcome.is_up {
         let why = match did.scripts {
             _ if case.has_lasting_cut() && did.blames_network => "the network is named",
+            _ if did.is_undecided => "no copy is chosen",
             0 => "no script fits",
             _ if did.has_stopped => "the script stops",
             _ => "the script ends",
@@ -178,6 +210,7 @@ fn by_writes(case: &Case, followed: &Followed, waited: &Waited, others: &[Outcom
         (true, _) if did.is_overtaken => {
             NoRepair("a later fault stops the script, and a simple way keeps more")
         }
+        (true, _) if did.is_undecided => NoRepair("no copy is chosen, and a simple way keeps more"),
         (true, 0) => Worse("it recovers without a script, and a simple way keeps more"),
         (true, _) => Worse("a simple way keeps more"),
         (false, _) if waited.outcome.is_up => NeedsNoRepair,

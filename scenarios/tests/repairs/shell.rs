@@ -9,13 +9,14 @@ use redrill_node::{SLOT_COUNT, Slot, SlotRange};
 
 use crate::answer::Answer;
 use crate::cluster::Cluster;
+use crate::hands::Hands;
 use crate::keys;
 
 /// A request is one line of words with US between them. A reply ends with NUL, and its first character is the status.
 const FUNCTIONS: &str = r#"
 exec 8<&0 9>&1 </dev/null >"$OUTPUT" 2>&1
 request() {
-  { printf '%s\037' "$@"; echo; } >&9
+  { printf '%s\037' "${@//$'\n'/ }"; echo; } >&9
   IFS= read -r -d '' simulated <&8
   printf %s "${simulated:1}"
   return "${simulated:0:1}"
@@ -35,10 +36,14 @@ const BEGIN: &str = "\nbegin \"$@\"\n";
 /// These replace functions of the script. The operator sets its variables, and reads what it asks for.
 const OPERATOR: &str = r#"
 needs() { printf -v "$1" %s "$(request variable "$1")"; }
-by_hand() { say "  YOUR TURN: $*"; request by-hand "$label" "$target" "$*"; }
+by_hand() { tell '  YOUR TURN:' "$@"; request by-hand "$label" "$*"; }
+then_do() { tell "$@"; request by-hand end "$*"; }
 "#;
 
 const NEEDS_CONFIRMATION: i32 = 3;
+
+/// Real servers take about 200 bytes for each command in a transaction. Near their limit, they then refuse it or evict keys.
+const MOST_QUEUED: usize = 1000;
 
 #[derive(Default)]
 pub(crate) struct Pasted {
@@ -50,63 +55,25 @@ pub(crate) struct Pasted {
     pub(crate) changes: Vec<String>,
     /// Whether it has slept before its first change.
     pub(crate) has_waited_first: bool,
-    /// The steps for which the operator has started the script again with `--done`.
-    pub(crate) confirmed: Vec<Work>,
 }
 
-/// What a script has asked the operator to do.
-#[derive(Debug)]
-pub(crate) struct Work {
-    pub(crate) step: String,
-    /// As the script names it, which [`Answer::node`] understands.
-    pub(crate) node: String,
-    pub(crate) sentence: String,
-}
-
-struct Terminal<'a, 'c> {
+pub(crate) struct Terminal<'a, 'c, 'h> {
     cluster: &'a mut Cluster<'c>,
+    hands: &'a mut Hands<'h>,
     answer: &'a Answer,
+    is_memory_full: bool,
     pasted: Pasted,
-    last_work: Option<Work>,
+    /// The last one that was the turn of the operator.
+    last_step: Option<String>,
     /// Since the last change.
     slept_s: u64,
-}
-
-/// The operator confirms each step that asks for that, and does no more for it.
-pub(crate) fn paste(cluster: &mut Cluster<'_>, answer: &Answer, block: &str) -> Pasted {
-    assert!(block.contains(BEGIN), "this is no script: {block}");
-    let folder = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal {
-        cluster,
-        answer,
-        pasted: Pasted::default(),
-        last_work: None,
-        slept_s: 0,
-    };
-    let mut options = String::new();
-    loop {
-        let script = block.replace(BEGIN, &format!("{OPERATOR}{options}{BEGIN}"));
-        let code = terminal.run(&script, folder.path());
-        let asked = terminal.last_work.take();
-        let Some(work) = asked.filter(|_| code == Some(NEEDS_CONFIRMATION)) else {
-            terminal.pasted.has_stopped = code != Some(0);
-            return terminal.pasted;
-        };
-        let mut earlier = terminal.pasted.confirmed.iter();
-        assert!(
-            earlier.all(|old| old.step != work.step),
-            "{work:?} is asked for again"
-        );
-        options = format!("set -- --done {}", work.step);
-        terminal.pasted.confirmed.push(work);
-    }
 }
 
 fn only_reads(request: &[&str]) -> bool {
     matches!(
         request,
         ["date" | "sleep" | "variable" | "pipe", ..]
-            | ["cli", _, _, _, _, "INFO" | "PING", ..]
+            | ["cli", _, _, _, _, "INFO" | "PING" | "EVAL_RO", ..]
             | ["cli", _, _, _, _, "CONFIG", "GET", ..]
             | [
                 "cli",
@@ -121,7 +88,43 @@ fn only_reads(request: &[&str]) -> bool {
     )
 }
 
-impl Terminal<'_, '_> {
+impl<'a, 'c, 'h> Terminal<'a, 'c, 'h> {
+    pub(crate) fn new(
+        cluster: &'a mut Cluster<'c>,
+        hands: &'a mut Hands<'h>,
+        answer: &'a Answer,
+        is_memory_full: bool,
+    ) -> Self {
+        Self {
+            cluster,
+            hands,
+            answer,
+            is_memory_full,
+            pasted: Pasted::default(),
+            last_step: None,
+            slept_s: 0,
+        }
+    }
+
+    /// The operator does what the script asks for, and confirms that.
+    pub(crate) fn paste(mut self, block: &str) -> Pasted {
+        assert!(block.contains(BEGIN), "this is no script: {block}");
+        let folder = tempfile::tempdir().unwrap();
+        let (mut options, mut confirmed) = (String::new(), Vec::new());
+        loop {
+            let script = block.replace(BEGIN, &format!("{OPERATOR}{options}{BEGIN}"));
+            let code = self.run(&script, folder.path());
+            let asked = self.last_step.take();
+            let Some(step) = asked.filter(|_| code == Some(NEEDS_CONFIRMATION)) else {
+                self.pasted.has_stopped = code != Some(0);
+                return self.pasted;
+            };
+            assert!(!confirmed.contains(&step), "step {step} is asked for again");
+            options = format!("set -- --done {step}");
+            confirmed.push(step);
+        }
+    }
+
     /// Returns the exit code of one start of the script.
     fn run(&mut self, script: &str, folder: &Path) -> Option<i32> {
         std::fs::write(folder.join("lines"), format!("{FUNCTIONS}{script}")).unwrap();
@@ -162,31 +165,15 @@ impl Terminal<'_, '_> {
         self.cluster.sleep(seconds * 1000);
     }
 
-    fn do_by_hand(&mut self, work: Work) {
-        if work.sentence.starts_with("Start ")
-            && let Some(node) = self.answer.node(&work.node, self.cluster)
-        {
-            self.cluster.start(node);
-        }
-        let ends = ["until this script ends", "(kill -9)"];
-        if let Some((victims, _)) = ends.iter().find_map(|end| work.sentence.split_once(end)) {
-            for node in self.answer.named_in(victims, self.cluster) {
-                self.cluster.kill(node);
-            }
-        }
-        self.last_work = Some(work);
-    }
-
     /// An error is a status other than 0.
     fn serve(&mut self, words: &[&str]) -> Result<String, String> {
         match words {
             ["date"] => return Ok((self.cluster.now_ms() / 1000).to_string()),
             ["sleep", seconds] => self.sleep(seconds.parse().unwrap()),
-            ["by-hand", step, node, sentence] => self.do_by_hand(Work {
-                step: (*step).to_owned(),
-                node: (*node).to_owned(),
-                sentence: (*sentence).to_owned(),
-            }),
+            ["by-hand", step, text] => {
+                self.hands.obey(self.cluster, self.answer, text);
+                self.last_step = Some((*step).to_owned());
+            }
             ["variable", variable] => return Ok(self.variable(variable)),
             ["pipe", "-h", host, "-p", port, lines] => {
                 return self.pipe(&format!("{host}:{port}"), lines);
@@ -221,6 +208,9 @@ impl Terminal<'_, '_> {
         if command[0] == "--cluster" {
             return self.finish_imports(node);
         }
+        if let ["EVAL_RO", _, "0", ranges @ ..] = command {
+            return self.tally(node, ranges);
+        }
         let command = shlex::try_join(command.iter().copied()).unwrap();
         Ok(self
             .cluster
@@ -228,9 +218,33 @@ impl Terminal<'_, '_> {
             .unwrap_or_else(|error| error))
     }
 
+    /// What the script that counts keys returns. It runs on real servers in the tests of the runtime.
+    fn tally(&mut self, node: usize, ranges: &[&str]) -> Result<String, String> {
+        let slots = ranges.iter().flat_map(|range| {
+            let (first, last) = range.split_once('-').unwrap_or((range, range));
+            first.parse::<Slot>().unwrap()..=last.parse().unwrap()
+        });
+        let slots: Vec<Slot> = slots.collect();
+        let total = keys::on(self.cluster, node).ok_or("no reply")?.len();
+        let counts = keys::count(self.cluster, node, &slots).ok_or("no reply")?;
+        if slots.len() < SLOT_COUNT {
+            self.pasted.counted = slots;
+        }
+        Ok(format!("{} {total}", counts.iter().sum::<u64>()))
+    }
+
     /// No client writes, so we need no transaction.
     fn pipe(&mut self, address: &str, input: &str) -> Result<String, String> {
         let node = self.node_at(address)?;
+        if self.is_memory_full
+            && input.starts_with("MULTI")
+            && input.matches('\x1e').count() > MOST_QUEUED
+        {
+            self.pasted
+                .changes
+                .push("a long transaction evicts keys".to_owned());
+            return Ok("OOM command not allowed when used memory > 'maxmemory'.".to_owned());
+        }
         let all: Vec<Slot> = (0..SLOT_COUNT as Slot).collect();
         let counts = keys::count(self.cluster, node, &all).ok_or("no reply")?;
         let (mut replies, mut counted) = (Vec::new(), Vec::new());

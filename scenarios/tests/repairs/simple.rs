@@ -1,8 +1,13 @@
 //! What an operator would try without redrill. The best of these is the measure for its repair.
 
+use std::collections::BTreeMap;
+use std::fmt;
+
+use redrill::sim::scenario::CrashKind;
+
 use crate::case::Case;
 use crate::cluster::Cluster;
-use crate::keys;
+use crate::keys::{self, Keys};
 use crate::writes::{Kept, Writes};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -12,39 +17,75 @@ pub(crate) enum Way {
     StartReplicasFirst,
     /// The replica with this number, of each master that does not answer.
     Promote(usize),
+    /// Stops each master that has restarted, and promotes a replica that has been stopped since.
+    ReplaceRestarted,
 }
 
-#[derive(Debug)]
 pub(crate) struct Outcome {
     pub(crate) is_up: bool,
     pub(crate) kept: Kept,
+    pub(crate) keys: Keys,
+}
+
+impl fmt::Display for Outcome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let state = if self.is_up { "up" } else { "down" };
+        write!(formatter, "{state}, writes by shard: {:?}", self.kept)
+    }
 }
 
 impl Outcome {
     /// In the end, all nodes run again that can. A way that only seems to keep the writes loses them then.
     pub(crate) fn of(cluster: &mut Cluster<'_>, case: &Case, writes: &Writes) -> Self {
-        let mut is_up = cluster.comes_up(case.patience_ms);
+        let mut is_up = cluster.comes_up(case.at.patience_ms);
         if is_up {
             start(cluster, case, cluster.nodes().collect());
             cluster.sleep(7000);
-            is_up = cluster.comes_up(case.patience_ms);
+            is_up = cluster.comes_up(case.at.patience_ms);
         }
+        Self::now(cluster, is_up, writes)
+    }
+
+    /// After one ordinary restart of each node. `None` if they have no files, and are expected to lose their keys.
+    pub(crate) fn after_restarts(
+        cluster: &mut Cluster<'_>,
+        case: &Case,
+        writes: &Writes,
+    ) -> Option<Self> {
+        let config = &case.scenario.config;
+        if !config.appendonly && config.save.is_empty() {
+            return None;
+        }
+        for node in cluster.members() {
+            cluster.restart(node);
+            cluster.sleep(2000);
+            if !cluster.comes_up(case.at.patience_ms) {
+                return None;
+            }
+        }
+        Some(Self::now(cluster, true, writes))
+    }
+
+    fn now(cluster: &mut Cluster<'_>, is_up: bool, writes: &Writes) -> Self {
+        let mut keys = keys::copies(cluster).with_owner;
+        keys.retain(|key| writes.counts(key));
         Self {
             is_up,
-            kept: writes.among(&keys::copies(cluster).with_owner),
+            kept: writes.among(&keys),
+            keys,
         }
     }
 }
 
 fn start(cluster: &mut Cluster<'_>, case: &Case, nodes: Vec<usize>) {
-    for node in nodes.into_iter().filter(|node| case.can_start[*node]) {
+    for node in nodes.into_iter().filter(|node| case.at.can_start[*node]) {
         cluster.start(node);
     }
 }
 
 /// The ways besides waiting that make sense for this cluster.
 pub(crate) fn ways(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Way> {
-    let is_startable = |node: usize| cluster.address(node).is_none() && case.can_start[node];
+    let is_startable = |node: usize| cluster.address(node).is_none() && case.at.can_start[node];
     let starts = [Way::StartMastersFirst, Way::StartReplicasFirst];
     let starts = starts
         .into_iter()
@@ -54,7 +95,22 @@ pub(crate) fn ways(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Way> {
         .iter()
         .map(Vec::len)
         .max();
-    [starts, (0..most.unwrap_or(0)).map(Way::Promote).collect()].concat()
+    let promotions = (0..most.unwrap_or(0)).map(Way::Promote);
+    let has_restarted = !restarted_with_heirs(cluster, case).is_empty();
+    let replacement = has_restarted.then_some(Way::ReplaceRestarted);
+    starts
+        .into_iter()
+        .chain(promotions)
+        .chain(replacement)
+        .collect()
+}
+
+/// By master, one of its stopped replicas.
+fn restarted_with_heirs(cluster: &Cluster<'_>, case: &Case) -> BTreeMap<usize, usize> {
+    let pairs = cluster.restarted_beside_stopped().into_iter();
+    pairs
+        .filter(|(_, replica)| case.at.can_start[*replica])
+        .collect()
 }
 
 /// By master, those that run or can start.
@@ -67,7 +123,7 @@ fn replicas_of_silent_masters(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Vec
                 cluster
                     .last_state(*node)
                     .is_some_and(|last| last.replica_of == Some(id))
-                    && (cluster.address(*node).is_some() || case.can_start[*node])
+                    && (cluster.address(*node).is_some() || case.at.can_start[*node])
             });
             shards.push(replicas.collect());
         }
@@ -85,6 +141,7 @@ impl Way {
         let (first, second) = match self {
             Self::Wait => return,
             Self::Promote(number) => return promote(cluster, case, number),
+            Self::ReplaceRestarted => return replace_restarted(cluster, case),
             Self::StartMastersFirst => (masters, replicas),
             Self::StartReplicasFirst => (replicas, masters),
         };
@@ -99,7 +156,18 @@ fn promote(cluster: &mut Cluster<'_>, case: &Case, number: usize) {
     let heirs = shards
         .iter()
         .filter_map(|replicas| replicas.get(number).or(replicas.first()));
-    let heirs: Vec<usize> = heirs.copied().collect();
+    take_over(cluster, case, heirs.copied().collect());
+}
+
+fn replace_restarted(cluster: &mut Cluster<'_>, case: &Case) {
+    let heirs = restarted_with_heirs(cluster, case);
+    for master in heirs.keys() {
+        cluster.end(*master, CrashKind::Kill);
+    }
+    take_over(cluster, case, heirs.into_values().collect());
+}
+
+fn take_over(cluster: &mut Cluster<'_>, case: &Case, heirs: Vec<usize>) {
     start(cluster, case, heirs.clone());
     for heir in heirs {
         // It may still load its files.

@@ -7,7 +7,7 @@ use std::fmt::Write;
 
 use redrill::RealServers;
 
-use crate::case::{Case, DURATION, scenario};
+use crate::case::{Case, Circumstances, DURATION, scenario};
 use crate::evidence::Evidence;
 
 const END_MS: u64 = 16_000;
@@ -128,7 +128,7 @@ impl State {
             let mut own = NAMES.iter().zip(&self.nodes);
             own.any(|(own, node)| own == name && node.0 == Process::Gone)
         };
-        Case {
+        let at = Circumstances {
             can_start: scenario
                 .cluster
                 .nodes
@@ -136,8 +136,6 @@ impl State {
                 .map(|spec| !is_gone(&spec.name))
                 .collect(),
             witness: 2,
-            scenario,
-            drill,
             seed: 0,
             looks_at_ms: LOOK_MS,
             evidence: Evidence::Live,
@@ -146,7 +144,14 @@ impl State {
                 lines(|name, value| format!("{name} {value}\n"))
             )),
             hesitates: false,
+            hosts: Vec::new(),
+            is_memory_full: false,
             patience_ms: if is_slow { 40_000 } else { 15_000 },
+        };
+        Case {
+            drill,
+            scenario,
+            at,
         }
     }
 

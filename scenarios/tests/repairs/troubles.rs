@@ -8,7 +8,7 @@ use redrill::sim::scenario::Scenario;
 use redrill_node::Engine;
 use toml::{Table, Value};
 
-use crate::case::{Case, DURATION, scenario};
+use crate::case::{Case, Circumstances, DURATION, scenario};
 use crate::evidence::Evidence;
 
 /// Larger clusters break in the same ways, and their repairs take much longer to try.
@@ -50,34 +50,63 @@ impl Case {
         });
         let mut small = drills.filter(|(_, healthy)| healthy.cluster.nodes.len() <= MOST_NODES);
         let (mut drill, healthy) = small.next().unwrap();
-        let config = config_file(&drill);
         let timeout_ms = healthy.config.cluster_node_timeout_ms.unsigned_abs();
         let (mut steps, end_ms) = first_steps(&drill, &mut dice);
         let mut at_ms = end_ms;
         for _ in 0..dice.one_of(&[0, 1, 1, 1, 2]) {
-            for step in trouble(&healthy, &mut dice) {
-                at_ms += dice.one_of(&[10, 200, 2 * timeout_ms]);
-                let step = format!("at = '{at_ms}ms'\noptional = true\n{step}");
-                steps.push(step.parse().unwrap());
+            let mut gap_ms = None;
+            for part in trouble(&healthy, &mut dice) {
+                match part {
+                    Part::Step(step) => {
+                        at_ms += gap_ms
+                            .take()
+                            .unwrap_or_else(|| dice.one_of(&[10, 200, 2 * timeout_ms]));
+                        steps.push(
+                            format!("at = '{at_ms}ms'\noptional = true\n{step}")
+                                .parse()
+                                .unwrap(),
+                        );
+                    }
+                    Part::Before(step) => {
+                        steps.insert(0, format!("before = true\n{step}").parse().unwrap())
+                    }
+                    Part::Gap { ms } => gap_ms = Some(ms),
+                    Part::Set { table, key, value } => {
+                        let table = drill.entry(table).or_insert(Table::new().into());
+                        table
+                            .as_table_mut()
+                            .unwrap()
+                            .insert(key.into(), value.into());
+                    }
+                }
             }
         }
+        let config = config_file(&drill);
         drill.insert("step".into(), steps.into());
         drill.insert("duration".into(), DURATION.into());
         let drill = drill.to_string();
         let delay_ms = dice.one_of(&[timeout_ms, 3 * timeout_ms, 10 * timeout_ms, 80_000]);
         let nodes = healthy.cluster.nodes.len();
-        Self {
-            scenario: scenario(&drill, servers.as_ref()),
-            drill,
+        // After a power loss, or in a restart of its service, most nodes can start.
+        let is_able = dice.one_in(3);
+        let hosts = (0..nodes).map(|_| dice.below(2)).collect();
+        let at = Circumstances {
             seed,
             looks_at_ms: at_ms + delay_ms / 2 + dice.below(delay_ms as usize) as u64,
             evidence: dice.one_of(&[Evidence::OneList, Evidence::Lists, Evidence::Live]),
             config: (!dice.one_in(3)).then_some(config),
             witness: dice.below(nodes),
-            can_start: (0..nodes).map(|_| dice.one_in(2)).collect(),
+            can_start: (0..nodes).map(|_| is_able || dice.one_in(2)).collect(),
             hesitates: dice.one_in(2),
             // A forgotten node may return after a minute.
             patience_ms: 65_000 + 10 * timeout_ms,
+            hosts: if dice.one_in(3) { hosts } else { Vec::new() },
+            is_memory_full: dice.one_in(4),
+        };
+        Self {
+            scenario: scenario(&drill, servers.as_ref()),
+            drill,
+            at,
         }
     }
 }
@@ -126,8 +155,144 @@ fn first_steps(drill: &Table, dice: &mut Dice) -> (Vec<Table>, u64) {
     (steps, end_ms)
 }
 
+/// A part of a trouble.
+#[derive(Clone)]
+enum Part {
+    /// The keys of a step, without its time.
+    Step(String),
+    /// The same for a step before the first write.
+    Before(String),
+    /// The time until the next step. Otherwise that is drawn.
+    Gap { ms: u64 },
+    Set {
+        table: &'static str,
+        key: &'static str,
+        value: &'static str,
+    },
+}
+
+fn run(command: &str, on: &str) -> String {
+    format!("run = '{command}'\non = '{on}'")
+}
+
+fn crash(nodes: &str) -> String {
+    format!("crash = '{nodes}'")
+}
+
+fn restart(nodes: &str, how: &str) -> String {
+    format!("crash = '{nodes}'\nrestart-after = '2s'\n{how}")
+}
+
 /// Failures and mistakes of operators that no cluster gets over by itself. The hunt avoids most of them.
-fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
+fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
+    if dice.one_in(3) {
+        return of_copies(healthy, dice);
+    }
+    of_roles(healthy, dice)
+        .into_iter()
+        .map(Part::Step)
+        .collect()
+}
+
+/// These leave copies that are not what they seem to be.
+fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
+    use Part::{Before, Gap, Set, Step};
+    let nodes = &healthy.cluster.nodes;
+    let masters: Vec<usize> = healthy.cluster.masters().collect();
+    let master = dice.one_of(&masters);
+    let replicas = nodes.iter().filter(|node| node.replica_of == Some(master));
+    let replicas: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
+    let (all_replicas, master) = (replicas.join(","), &nodes[master].name);
+    let both = format!("{master},{}", nodes[dice.one_of(&masters)].name);
+    let appends = Set {
+        table: "config",
+        key: "appendonly",
+        value: "yes",
+    };
+    let frozen = vec![
+        Step(format!(
+            "stall = '{all_replicas}'\nhow = 'sigstop'\nfor = '12s'"
+        )),
+        Gap { ms: 1000 },
+        Step(run("CLIENT KILL TYPE replica", master)),
+        Gap {
+            ms: dice.one_of(&[3000, 8000]),
+        },
+        Step(crash(&both)),
+        Gap { ms: 10_000 },
+        Step(run("PING", &all_replicas)),
+    ];
+    let loading = vec![
+        Set {
+            table: "data",
+            key: "size",
+            value: "1GiB",
+        },
+        Set {
+            table: "data",
+            key: "save-speed",
+            value: "10GB/s",
+        },
+        Set {
+            table: "data",
+            key: "load-speed",
+            value: "100MB/s",
+        },
+        Step(format!("resync = '{all_replicas}'")),
+        Gap {
+            ms: dice.one_of(&[8000, 12_000, 20_000]),
+        },
+        Step(crash(&both)),
+    ];
+    let mut power_loss = vec![
+        Step(run("SAVE", dice.one_of(&["masters", "replicas"]))),
+        Gap { ms: 3000 },
+        Step(run("SAVE", dice.one_of(&["masters", "replicas"]))),
+        Step(crash("all") + "\nhow = 'power-off'"),
+    ];
+    let first = dice.one_of(&[None, None, Some(master.as_str()), Some(replicas[0])]);
+    power_loss.extend(first.map(|node| Step(format!("restart = '{node}'"))));
+    let back_with_old_data = vec![
+        Step(run(dice.one_of(&["SAVE", "PING"]), master)),
+        Gap { ms: 3000 },
+        Step(run("SAVE", &all_replicas)),
+        Gap { ms: 10 },
+        Step(format!("load = {{ factor = {} }}", dice.one_of(&[0, 0, 1]))),
+        Step(crash(&all_replicas)),
+        Step(restart(master, "")),
+    ];
+    let only_a_snapshot = vec![
+        appends,
+        Before(run("CONFIG SET appendonly no", master)),
+        Step(crash(&all_replicas)),
+        Gap { ms: 3000 },
+        Step(run("SAVE", master)),
+        Step(crash(master)),
+    ];
+    // One shard needs its master, and the other one its replica.
+    let different_heirs = vec![
+        Set {
+            table: "config",
+            key: "appendonly",
+            value: "no",
+        },
+        Step(crash(&all_replicas)),
+        Gap { ms: 2000 },
+        Step(run("SAVE", "masters")),
+        Gap { ms: 4000 },
+        Step(crash(&both)),
+    ];
+    dice.one_of(&[
+        frozen,
+        loading,
+        power_loss,
+        back_with_old_data,
+        only_a_snapshot,
+        different_heirs,
+    ])
+}
+
+fn of_roles(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
     let nodes = &healthy.cluster.nodes;
     let masters: Vec<usize> = healthy.cluster.masters().collect();
     let master = dice.one_of(&masters);
@@ -137,10 +302,6 @@ fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
     let other = &nodes[dice.one_of(&masters)].name;
     let (range, master) = (nodes[master].slots[0], &nodes[master].name);
     let slots = format!("{} {}", range.first, range.last.min(range.first + 999));
-    let run = |command: &str, on: &str| format!("run = '{command}'\non = '{on}'");
-    let crash = |nodes: &str| format!("crash = '{nodes}'");
-    let restart =
-        |nodes: &str, how: &str| format!("crash = '{nodes}'\nrestart-after = '2s'\n{how}");
     let bar = run(
         "CONFIG SET cluster-replica-no-failover yes",
         &replicas.join(","),

@@ -3,7 +3,9 @@
 use maud::{Markup, html};
 
 use super::sections::{Column, table};
-use crate::diagnostics::{Answer, CopyRow, Diagnostic, NextStep, RealNames, Sentence, Severity};
+use crate::diagnostics::{
+    Answer, CopyRow, CopyTable, Diagnostic, NextStep, RealNames, Sentence, Severity,
+};
 use crate::text::table::Side;
 
 pub(super) fn headline(answer: &Answer) -> Markup {
@@ -49,6 +51,7 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNa
             @if !diagnostic.evidence.is_empty() {
                 ul { @for line in &diagnostic.evidence { li { (line.shown(names)) } } }
             }
+            @if let Some(impact) = &diagnostic.impact { p { (impact.shown(names)) } }
             @if let Some(consequence) = &diagnostic.consequence { p { (consequence.shown(names)) } }
             @if !diagnostic.copies.is_empty() { (copies(&diagnostic.copies, names)) }
             (cautions(&diagnostic.cautions, names))
@@ -61,15 +64,17 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNa
 }
 
 fn copies(rows: &[CopyRow], names: &RealNames) -> Markup {
-    let columns = CopyRow::COLUMNS.map(|(title, side)| match side {
+    let cells = CopyTable::new(&rows.iter().collect::<Vec<_>>(), names);
+    let columns = cells.columns.iter().map(|(title, side)| match side {
         Side::Left => Column::Words(title),
         Side::Right => Column::Number(title),
     });
+    let columns: Vec<_> = columns.collect();
     let rows = html! {
-        @for row in rows {
+        @for row in &cells.rows {
             tr {
-                @for (cell, (_, side)) in row.cells(names).iter().zip(CopyRow::COLUMNS) {
-                    td.number[side == Side::Right] { (cell) }
+                @for (cell, (_, side)) in row.iter().zip(&cells.columns) {
+                    td.number[*side == Side::Right] { (cell) }
                 }
             }
         }

@@ -20,6 +20,7 @@ const LONGEST_REPLY: usize = 50_000_000;
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Question<'a> {
     ClusterNodes,
+    ClusterShards,
     Info,
     ConfigGet(&'a str),
     CountKeysInSlot(Slot),
@@ -30,6 +31,7 @@ impl Question<'_> {
     fn words(self) -> Vec<String> {
         let words: &[&str] = match self {
             Self::ClusterNodes => &["CLUSTER", "NODES"],
+            Self::ClusterShards => &["CLUSTER", "SHARDS"],
             Self::Info => &["INFO"],
             Self::Select(database) => &["SELECT", &database.to_string()],
             Self::ConfigGet(name) => &["CONFIG", "GET", name],

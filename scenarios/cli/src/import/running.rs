@@ -97,6 +97,12 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
             Ok(reply) => answers.set_nodes(&reply.concat()),
             Err(refusal) => answers.is_busy = refusal.starts_with("BUSY"),
         }
+        // Redis 6.2 lacks this command, and an ACL may forbid it.
+        if answers.lists_silent_peer()
+            && let Ok(words) = connection.ask(Question::ClusterShards)
+        {
+            answers.set_shards(&words);
+        }
         read_settings(&mut connection, &mut answers);
         info?;
         measure_writes(&mut connection, &mut answers, started)

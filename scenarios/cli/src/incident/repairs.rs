@@ -29,7 +29,8 @@ impl Untried<'_> {
     /// For a cluster that is not down. It also removes the scripts of an earlier outage.
     pub(super) fn add_remedies(self, found: &mut Found, arguments: &IncidentArguments) {
         let examined = progress::try_repairs(self.diagnosed.with_remedies(), "incident", None);
-        let has_scripts = !examined.remedy_scripts().is_empty();
+        let has_scripts =
+            !examined.remedy_scripts().is_empty() || examined.inquiry.script().is_some();
         let mut remedies;
         if arguments.hide_addresses {
             remedies = examined.remedies(&Scripts::default());
@@ -69,8 +70,7 @@ impl Untried<'_> {
         found.for_json[0]
             .next_steps
             .splice(place, outage[0].next_steps.clone());
-        let mut section =
-            Section::new("To end the outage:", shown.iter().cloned().map(Block::Next));
+        let mut section = Section::new("", [Block::Way(shown.clone())]);
         if arguments.hide_addresses && has_scripts {
             section.blocks.push(Block::sentences(WITHOUT_SCRIPTS));
         }
@@ -78,7 +78,7 @@ impl Untried<'_> {
     }
 }
 
-/// A remedy without a condition replaces the general advice, which has no commands.
+/// A remedy without a condition replaces the general advice, which has no commands. So does a whole diagnostic.
 fn add_steps(remedies: Vec<Diagnostic>, all: &mut [Diagnostic]) {
     for remedy in remedies {
         let is_own = |found: &&mut Diagnostic| {
@@ -87,7 +87,7 @@ fn add_steps(remedies: Vec<Diagnostic>, all: &mut [Diagnostic]) {
         let Some(own) = all.iter_mut().find(is_own) else {
             continue;
         };
-        if remedy.next_steps.iter().all(|step| step.when.is_none()) {
+        if !remedy.title.is_empty() || remedy.next_steps.iter().all(|step| step.when.is_none()) {
             own.next_steps.retain(|step| !step.changes.is_empty());
         }
         own.next_steps.extend(remedy.next_steps);

@@ -114,6 +114,10 @@ fn answers(replies: &NodeReplies, port: u16) -> Answers {
         ("info".to_owned(), bulk(&replies.info)),
         ("cluster nodes".to_owned(), bulk(&replies.list)),
         ("cluster info".to_owned(), bulk(&replies.cluster_info)),
+        (
+            "cluster shards".to_owned(),
+            Reply::Array(replies.shards.iter().map(|word| bulk(word)).collect()),
+        ),
     ]);
     for pair in replies.config.chunks_exact(2) {
         let name = &pair[0];

@@ -130,8 +130,14 @@ impl Referee<'_> {
             return Some(Grade::Wrong("FORCE gets no votes"));
         }
         let of_incident = self.counterpart(answer)?.promotions();
-        let have_both = !kinds.is_empty() && !of_incident.is_empty();
-        have_both.then(|| Grade::right_if(kinds == of_incident, "incident advises another kind"))
+        // Until the copies are seen, neither command may advise a promotion.
+        let are_comparable = match (kinds.is_empty(), of_incident.is_empty()) {
+            (false, false) => true,
+            (true, true) => answer.said.is_down(),
+            (true, false) | (false, true) => false,
+        };
+        are_comparable
+            .then(|| Grade::right_if(kinds == of_incident, "incident advises another kind"))
     }
 
     fn same_verdict(&self, answer: &Answer) -> Option<Grade> {

@@ -13,6 +13,8 @@ pub(crate) struct NodeReplies {
     pub(crate) list: String,
     pub(crate) info: String,
     pub(crate) cluster_info: String,
+    /// The words of `CLUSTER SHARDS`, without their nesting.
+    pub(crate) shards: Vec<String>,
     /// Names and values in turn.
     pub(crate) config: Vec<String>,
     pub(crate) keys: Vec<String>,
@@ -42,6 +44,7 @@ impl Replies {
                 list: cluster.ask(node, "CLUSTER NODES").ok()?.concat(),
                 info: with_config_file(&cluster.ask(node, "INFO").unwrap().concat()),
                 cluster_info: cluster.ask(node, "CLUSTER INFO").unwrap().concat(),
+                shards: cluster.ask(node, "CLUSTER SHARDS").unwrap_or_default(),
                 config: cluster.ask(node, "CONFIG GET *").unwrap(),
                 // A replica refuses this while it loads.
                 keys: cluster.ask(node, "KEYS *").unwrap_or_default(),

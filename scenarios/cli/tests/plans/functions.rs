@@ -192,7 +192,7 @@ fn no_node_drops_keys_that_its_master_lacks(stage: &Stage) {
             emptied(MASTER),
             "copied_by",
             2,
-            "only 3 keys there, but 1000 here",
+            "m1 has only 3 keys, and r1 has 1000",
         ),
         (other_history.clone(), "copied_by", 2, "not in sync"),
         (REFUSED.to_owned(), "copied_by", 2, "m1 does not answer"),

@@ -182,7 +182,7 @@ impl Mishap {
             }
             Self::FailoverSince { replica } => {
                 operator.cause(&format!("run = 'CLUSTER FAILOVER'\non = '{replica}'"));
-                return changes_nothing(operator, "expected 'is_master'");
+                return changes_nothing(operator, "is a master, but found");
             }
             Self::WrongAssumption { node } => {
                 operator.ask(node, "CONFIG SET cluster-replica-validity-factor 0");

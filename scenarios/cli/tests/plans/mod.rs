@@ -392,7 +392,7 @@ fn a_master_that_dies_while_its_new_replica_copies_keeps_its_keys() {
     operator.ask("r3", "ACL SETUSER default '-cluster|replicate'");
     operator
         .start("", "")
-        .assert(2, "r3: expected 'may CLUSTER REPLICATE");
+        .assert(2, "your user may send CLUSTER REPLICATE to r3, but");
     operator.ask("r3", "ACL SETUSER default +@all");
     operator.start("", "--check").assert(0, "0 of ");
     // However slow the script is, the first copy has not ended when its master dies.
@@ -444,7 +444,9 @@ fn a_pasted_repair_promotes_a_replica_only_if_it_has_keys() {
         operator.sleep(1);
         operator.crash("m1");
         let ended = operator.paste(&repair.advice.commands);
-        assert!(ended.says("Copy the data files of m1"), "{}", ended.printed);
+        assert!(ended.says("Keep the master m1 stop"), "{}", ended.printed);
+        let asks_for_copy = ended.says("Copy the files of m1");
+        assert_eq!(asks_for_copy, has_keys, "{}", ended.printed);
         if has_keys {
             ended.assert(0, "All steps are done")
         } else {

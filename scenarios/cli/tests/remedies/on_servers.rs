@@ -216,7 +216,7 @@ fn a_replica_without_its_nodes_conf_keeps_its_keys_until_the_operator_has_saved_
     cluster.incident(&[0, 3], &[]);
     assert_eq!(cluster.script(&[]).status.code(), Some(3));
     assert_eq!(cluster.send(3, "DBSIZE"), cluster.send(0, "DBSIZE"));
-    cluster.passes(&["--done", "1"]);
+    cluster.passes(&["--done", "6"]);
     assert!(cluster.send(3, "INFO").contains("master_link_status:up"));
     assert_eq!(cluster.readable_keys(), KEYS);
 }
@@ -229,7 +229,10 @@ fn a_master_without_its_nodes_conf_gets_its_slots_back_with_its_keys() {
     cluster.restart_without(&[2], &["nodes.conf"]);
     cluster.until(0, "CLUSTER NODES", "noaddr");
     let out = cluster.incident(&[0, 2], &[]);
-    assert!(out.contains("(keep)") && !out.contains("gives up"), "{out}");
+    assert!(
+        out.contains("  keep\n") && !out.contains("gives up"),
+        "{out}"
+    );
     cluster.passes(&[]);
     assert_eq!(cluster.readable_keys(), KEYS);
 }
@@ -295,7 +298,7 @@ fn a_dead_replica_starts_only_after_the_wiped_node_at_the_address_of_its_master_
     assert_eq!(asked.status.code(), Some(3));
     cluster.kill(0);
     cluster.launch(3);
-    cluster.passes(&["--done", "1"]);
+    cluster.passes(&["--done", "3"]);
     assert_eq!(cluster.readable_keys(), KEYS);
 }
 
@@ -318,7 +321,7 @@ fn a_late_script_starts_no_replica_if_a_node_runs_at_the_address_of_its_master_a
     cluster.launch(0);
     stops_with(&cluster, "returned");
     cluster.restart_without(&[0], &["nodes.conf"]);
-    stops_with(&cluster, "another");
+    stops_with(&cluster, "Another");
 }
 
 #[test]
@@ -339,7 +342,7 @@ fn a_lone_node_is_not_emptied_if_its_master_has_as_many_keys_only_in_other_slots
     cluster.script(&[]);
     let stopped = cluster.script(&["--done", "1"]);
     assert!(
-        String::from_utf8_lossy(&stopped.stderr).contains("has_no_more_keys_than"),
+        String::from_utf8_lossy(&stopped.stderr).contains("has only 0 keys"),
         "{stopped:?}"
     );
     assert_ne!(cluster.send(2, "DBSIZE"), "0");

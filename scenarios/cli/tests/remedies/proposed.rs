@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
 use redrill::internal::{Material, Scripts};
-use redrill::reports::diagnostics::{Diagnostic, Sentence};
+use redrill::reports::diagnostics::{Diagnostic, codes};
 
 use crate::support::redrill;
 
@@ -200,7 +200,7 @@ fn an_empty_node_is_simulated_and_one_with_keys_joins_the_shard_of_its_keys() {
     assert!(!empty.contains("FLUSHALL"), "{empty}");
     let holder = beside_masters("6000-6900", 1000, "");
     assert_has(&holder, "as a replica of m2 (not simulated)");
-    assert_has(&holder, "first asks you to save");
+    assert_has(&holder, "the script tells you when to save that");
 }
 
 #[test]
@@ -351,12 +351,13 @@ fn a_shard_with_fewer_replicas_than_the_others_may_have_one_that_no_list_shows()
 }
 
 #[test]
-fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a_snapshot_since() {
+fn the_files_of_a_dead_replica_may_be_the_best_copy_if_its_master_has_started_since() {
     for (pong_ms, uptime_s, appends, is_warned) in [
         (900_000, 50, 0, true),
         (0, 50, 0, true),
         (900_000, 500, 0, false),
-        (900_000, 50, 1, false),
+        // The append-only file can lack the last second, or be lost.
+        (900_000, 50, 1, true),
     ] {
         let dead =
             line(4, "slave,fail", Some(2), "").replace(" 0 0 ", &format!(" 901000 {pong_ms} "));
@@ -368,14 +369,10 @@ fn the_files_of_a_dead_replica_are_to_be_copied_if_its_master_has_started_from_a
         let cluster = RealCluster::parse(&own(1, &list), "nodes")
             .unwrap()
             .with_running(&address(1), &mut nodes);
-        let troubles = cluster.diagnose(&[]).unwrap().diagnosis.troubles;
-        assert_eq!(
-            Sentence::join(&troubles[0].cautions, " ")
-                .in_drill()
-                .contains("Copy the files of r2"),
-            is_warned,
-            "{info}"
-        );
+        let warnings = cluster.diagnose(&[]).unwrap().diagnosis.warnings;
+        let mut codes = warnings.iter().map(|found| &found.code);
+        let has_warning = codes.any(|code| *code == codes::OLDER_THAN_REPLICA);
+        assert_eq!(has_warning, is_warned, "{info}");
     }
 }
 
@@ -394,9 +391,10 @@ fn the_files_of_a_forgotten_master_are_compared_with_those_of_its_dead_replica()
         nodes.advice(&list)
     };
     assert_has(&advice(&[]), "Look at the files of m3 and r3");
-    assert_has(&advice(&[700, 800]), "Start r3. Promote r3");
+    assert_has(&advice(&[700, 800]), "Start the replica r3");
+    assert_has(&advice(&[700, 800]), "Promote r3");
     assert_no_commands(&advice(&[800, 700]), "Then start it");
-    assert!(!advice(&[800, 700]).contains("Do not start"));
+    assert!(!advice(&[800, 700]).contains("Keep the master m3"));
 }
 
 #[test]
@@ -404,5 +402,5 @@ fn a_dead_replica_must_not_start_beside_its_master_without_a_nodes_conf() {
     let list = masters("master,fail,noaddr") + &line(4, "slave,fail", Some(3), "");
     let mut nodes = Nodes::of_masters(&list).with_lone(7, "11000-12000", 1000, &loaded(9, 600, 0));
     nodes.answers.remove(&address(3));
-    assert_has(&nodes.advice(&list), "Do not start r3 yet");
+    assert_has(&nodes.advice(&list), "Keep the replica r3 stopped");
 }

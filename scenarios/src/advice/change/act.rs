@@ -6,6 +6,7 @@
 use redrill_node::{NodeId, SlotRange};
 use redrill_reports::diagnostics::{Sentence, sentence};
 
+use super::chore::{Chore, Kind};
 use super::pod_act::PodAct;
 use super::step::{Action, Fact, Step, Word, config, words, words_with};
 use crate::drill::written::NewStep;
@@ -94,8 +95,18 @@ pub(crate) enum Work {
     Start,
     /// The same, and it loads either its append-only file or its snapshot. A drill starts it with its own settings.
     StartFrom { appendonly: bool },
-    /// Copies the files of a node away, or makes sure that they are gone, as the sentence says. The node may be dead.
-    Save { sentence: Sentence },
+    /// Work whose result no node shows. Its nodes may be dead.
+    Chores {
+        chores: Vec<Chore>,
+        needs_confirmation: bool,
+    },
+    /// Stops the master of these slots, until the witness has lost it. A drill has it as down from the start.
+    Stop {
+        slots: Vec<SlotRange>,
+        witness: String,
+        is_empty: bool,
+        saves: bool,
+    },
     /// Finds the new address of a node that runs with all its files.
     Find,
     /// Removes what keeps a replica from its master.
@@ -187,6 +198,14 @@ impl Act {
         ]
     }
 
+    pub(crate) fn chores(&self) -> &[Chore] {
+        if let Self::ByHand(Work::Chores { chores, .. }) = self {
+            chores
+        } else {
+            &[]
+        }
+    }
+
     /// The setting that it changes for good.
     pub(crate) const fn setting(&self) -> Option<&Setting> {
         if let Self::Set {
@@ -228,8 +247,8 @@ impl Act {
                     id: *old_id,
                 };
                 vec![
-                    step(Action::Try(words_with("CLUSTER FORGET", id.clone())))
-                        .until([Fact::Forgot(id)]),
+                    step(Action::Try(words_with("CLUSTER FORGET", id)))
+                        .until([Fact::Forgot(name.clone())]),
                 ]
             }
             Self::Import { slots, from } => {
@@ -317,7 +336,20 @@ impl Work {
             Self::Start | Self::StartFrom { .. } | Self::Find => step.until([Fact::Runs]),
             Self::Add { .. } => step.until([Fact::Answers]),
             Self::Reconnect => step.until([Fact::InSync]),
-            Self::Keep { .. } | Self::Save { .. } => step,
+            Self::Keep { .. } | Self::Chores { .. } => step,
+            Self::Stop {
+                slots,
+                witness,
+                is_empty,
+                ..
+            } => Step {
+                after: Vec::from_iter(
+                    slots
+                        .first()
+                        .map(|range| Fact::OwnerIsGone(range.first).on(witness)),
+                ),
+                ..step.only_if(is_empty.then(|| Fact::HasNoKeys(slots.clone())))
+            },
             Self::RestartWith(setting) => step
                 .only_if([Fact::InSync])
                 .until(setting.starts_aof().then_some(Fact::AofIsOn)),
@@ -330,7 +362,7 @@ impl Work {
             Self::Start | Self::StartFrom { .. } => vec![restart],
             Self::Find => vec![restart.set("address", "new")],
             Self::Reconnect => vec![NewStep::new("resync", node)],
-            Self::Add { .. } | Self::Save { .. } => Vec::new(),
+            Self::Add { .. } | Self::Chores { .. } | Self::Stop { .. } => Vec::new(),
             // A simulated node has all settings of its next start in a file.
             Self::Keep { nodes, .. } => {
                 vec![NewStep::new("run", "CONFIG REWRITE").set("on", nodes.clone())]
@@ -342,9 +374,10 @@ impl Work {
         }
     }
 
-    pub(crate) fn sentence(&self, node: &str, port: u16) -> Sentence {
-        let node = Sentence::node(node);
-        match self {
+    /// `None` for chores, which have a sentence each.
+    pub(crate) fn sentence(&self, name: &str, port: u16) -> Option<Sentence> {
+        let node = Sentence::node(name);
+        Some(match self {
             Self::Start => sentence!("Start {} as you always do, with its files.", node),
             Self::StartFrom { appendonly: true } => sentence!(
                 "Start {} with its files and with appendonly yes, so that it loads its append-only file.",
@@ -355,22 +388,24 @@ impl Work {
                 node
             ),
             Self::Find => sentence!("Find the address at which {} runs now.", node),
-            Self::Reconnect => {
-                sentence!(
-                    "Find in the log of {} why it does not sync, and remove the cause.",
-                    node
-                )
-            }
+            Self::Reconnect => sentence!(
+                "Find in the log of {} why it does not sync, and remove the cause.",
+                node
+            ),
             Self::Add { zone } => sentence!(
                 "Start {} on a new host in zone {zone}, on port {port}: without data, and with the settings that the others have now.",
                 node
             ),
-            Self::Keep { sentence, .. } | Self::Save { sentence } => sentence.clone(),
+            Self::Keep { sentence, .. } => sentence.clone(),
+            Self::Stop { saves, .. } => {
+                Chore::of(Kind::StopMaster { saves: *saves }, [name])?.sentence(&|_| true) + "."
+            }
+            Self::Chores { .. } => return None,
             Self::RestartWith(setting) => sentence!(
                 "Restart {}, and no other node, with {} in its configuration.",
                 node,
                 setting.line()
             ),
-        }
+        })
     }
 }

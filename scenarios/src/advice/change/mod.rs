@@ -1,6 +1,7 @@
 //! What an operator does, in order, and the steps of a drill that do the same.
 
 pub(crate) mod act;
+pub(crate) mod chore;
 pub(crate) mod durations;
 pub(crate) mod pod_act;
 pub(crate) mod stakes;
@@ -10,6 +11,7 @@ use redrill_node::{SlotRange, SlotSet};
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::drill::written::NewStep;
+use chore::Chore;
 use stakes::Stakes;
 use step::{Step, Word, words_with};
 
@@ -24,9 +26,13 @@ pub(crate) struct Change {
     pub(crate) cautions: Vec<Sentence>,
     /// How it works. Unlike cautions, a short result leaves these out.
     pub(crate) remarks: Vec<Sentence>,
-    /// [`Self::with_confirmation`] puts them into words and a step.
+    /// [`Self::with_precautions`] turns them into steps.
     pub(crate) stakes: Stakes,
     pub(crate) tasks: Vec<Task>,
+    /// The work that is left when its script is done.
+    pub(crate) afterwards: Vec<Chore>,
+    /// What its script still does if the operator has started the nodes before. `None` if the script must come first.
+    pub(crate) title_after_starts: Option<Sentence>,
     /// The directives whose running values it gives to the next start.
     pub(crate) keeps: Vec<&'static str>,
 }
@@ -93,6 +99,8 @@ impl Change {
             remarks: [&self.remarks[..], &next.remarks].concat(),
             stakes: self.stakes.with(&next.stakes),
             tasks: [&self.tasks[..], &next.tasks].concat(),
+            afterwards: [&self.afterwards[..], &next.afterwards].concat(),
+            title_after_starts: None,
             keeps: [&self.keeps[..], &next.keeps].concat(),
         }
     }

@@ -1,11 +1,13 @@
-//! What a repair puts at risk. Rules only name the nodes, so that several of them together still give two cautions.
+//! What a repair puts at risk, and the precautions that follow. Rules only name the nodes.
 //!
-//! A copy that we have not seen, or that may be newer, is never overwritten on our word alone. The script first waits until
-//! the operator confirms that it is saved or gone.
+//! A copy that is not proved to be needless is saved before it is overwritten, and no earlier, because a save prolongs the
+//! outage. A promotion overwrites the running replicas at once. The files of a stopped node are overwritten only when it
+//! starts. So it is held until the repair is done, and its files are copied then.
 
 use indexmap::IndexSet;
 use redrill_reports::diagnostics::{Sentence, sentence};
 
+use super::chore::{Chore, Kind};
 use super::{Act, Change, Task, Work};
 
 /// People skip a longer list.
@@ -13,11 +15,13 @@ const MOST_CAUTIONS: usize = 2;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Stakes {
-    /// Their slots get another master without an election, or the copy to keep would be overwritten.
+    /// They are stopped. A start could overwrite the copy to keep, or give slots two masters.
     pub(crate) must_not_run: IndexSet<String>,
     /// Their slots get a master without their keys.
     pub(crate) given_up: IndexSet<String>,
-    /// These masters load their files, and would then overwrite the copy to keep.
+    /// The other nodes will not know them.
+    pub(crate) forgotten: IndexSet<String>,
+    /// These nodes load their files, and would then overwrite a copy.
     pub(crate) to_kill: IndexSet<String>,
     /// Another node answers at the old address of these masters, and a replica that starts would copy it.
     pub(crate) displaced: IndexSet<String>,
@@ -27,16 +31,12 @@ pub(crate) struct Stakes {
     pub(crate) memory: IndexSet<String>,
 }
 
-fn names<'a>(nodes: impl IntoIterator<Item = &'a String>) -> Option<Sentence> {
-    let nodes: Vec<&String> = nodes.into_iter().collect();
-    (!nodes.is_empty()).then(|| Sentence::nodes(nodes))
-}
-
 impl Stakes {
     pub(crate) fn with(&self, other: &Self) -> Self {
         Self {
             must_not_run: &self.must_not_run | &other.must_not_run,
             given_up: &self.given_up | &other.given_up,
+            forgotten: &self.forgotten | &other.forgotten,
             to_kill: &self.to_kill | &other.to_kill,
             displaced: &self.displaced | &other.displaced,
             files: &self.files | &other.files,
@@ -52,84 +52,164 @@ impl Stakes {
         };
         place.insert(node.to_owned());
     }
+}
 
-    fn at_risk(&self) -> impl Iterator<Item = &String> {
-        self.memory.iter().chain(&self.files)
-    }
-
-    fn cautions(&self) -> impl Iterator<Item = Sentence> {
-        let running = names(&self.must_not_run).map(|masters| {
-            sentence!(
-                "Make sure first that {} cannot run, also at another address.",
-                masters
-            )
-        });
-        let given_up = names(&self.given_up)
-            .map(|masters| sentence!("This gives up all keys of {}.", masters));
-        let at_risk = names(self.at_risk()).map(|nodes| {
-            sentence!(
-                "This overwrites what {} may have, so the script first asks you to save that.",
-                nodes
-            )
-        });
-        let displaced = names(&self.displaced)
-            .map(|masters| sentence!("Start no replica of {} before the script says so.", masters));
-        let data = [displaced, given_up, at_risk].into_iter().flatten();
-        running
-            .into_iter()
-            .chain(data.reduce(|first, second| sentence!("{} {}", first, second)))
-    }
-
-    fn confirmation(&self) -> Option<Task> {
-        let kill = names(&self.to_kill).map(|nodes| {
-            sentence!(
-                "Kill {} (kill -9), before the data are loaded there.",
-                nodes
-            )
-        });
-        let stop = names(&self.displaced).map(|masters| {
-            sentence!("Stop the node at the old address of {} until this script ends, with SHUTDOWN SAVE if it has keys: a \
-                 replica copies whatever answers there. Copy the data files of the replicas to a safe place.", masters)
-        });
-        let memory = names(&self.memory).map(|nodes| {
-            sentence!(
-                "Send SAVE to {}, and copy the data files to a safe place.",
-                nodes
-            )
-        });
-        let files = names(&self.files).map(|nodes| {
-            sentence!(
-                "Copy the data files of {} to a safe place, unless they are gone.",
-                nodes
-            )
-        });
-        let sentences: Vec<Sentence> = [kill, stop, memory, files].into_iter().flatten().collect();
-        Some(Task {
-            nodes: vec![
-                self.to_kill
-                    .iter()
-                    .chain(&self.displaced)
-                    .chain(self.at_risk())
-                    .next()?
-                    .clone(),
-            ],
-            acts: vec![Act::ByHand(Work::Save {
-                sentence: Sentence::join(sentences, " "),
+impl Task {
+    fn of_chores(chores: Vec<Chore>, needs_confirmation: bool) -> Option<Self> {
+        Some(Self {
+            nodes: vec![chores.first()?.nodes[0].clone()],
+            acts: vec![Act::ByHand(Work::Chores {
+                chores,
+                needs_confirmation,
             })],
         })
+    }
+
+    fn has(&self, node: &str, is_meant: impl Fn(&Act) -> bool) -> bool {
+        self.nodes.iter().any(|own| own == node) && self.acts.iter().any(is_meant)
+    }
+
+    fn only_waits(&self) -> bool {
+        self.acts.iter().all(|act| matches!(act, Act::Wait(_)))
+    }
+}
+
+impl Act {
+    const fn is_start(&self) -> bool {
+        matches!(self, Self::ByHand(Work::Start | Work::StartFrom { .. }))
+    }
+
+    /// A start counts, because a replica may win its election by itself.
+    const fn may_overwrite(&self) -> bool {
+        !matches!(
+            self,
+            Self::Wait(_)
+                | Self::Set { .. }
+                | Self::Sleep { .. }
+                | Self::ByHand(Work::Find | Work::Chores { .. } | Work::Stop { .. })
+        )
     }
 }
 
 impl Change {
-    /// Turns its stakes into cautions and a first step. The cautions of other rules become remarks if there is no room.
-    pub(crate) fn with_confirmation(mut self) -> Self {
+    /// Puts the save of running nodes right before the first act of `heir` that can overwrite them. Without an heir, or
+    /// such an act, that is the first one of any node.
+    pub(crate) fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
+        let mut tasks = self.tasks.iter();
+        let own = heir.and_then(|heir| {
+            tasks
+                .clone()
+                .position(|task| task.has(heir, Act::may_overwrite))
+        });
+        let first = || tasks.position(|task| task.acts.iter().any(Act::may_overwrite));
+        let place = own.or_else(first).unwrap_or(0);
+        self.insert_chores(place, Vec::from_iter(save), true);
+    }
+
+    /// Each confirmation ends the script. So chores share one, if only checks are between them.
+    fn insert_chores(&mut self, place: usize, mut new: Vec<Chore>, confirms: bool) {
+        let next = self.tasks[place..]
+            .iter()
+            .position(|task| !task.only_waits());
+        let earlier = self.tasks[..place]
+            .iter()
+            .rposition(|task| !task.only_waits());
+        for (index, is_later) in [(earlier, false), (next.map(|next| place + next), true)] {
+            let acts = index.map(|index| &mut self.tasks[index].acts[..]);
+            if let Some(
+                [
+                    Act::ByHand(Work::Chores {
+                        chores,
+                        needs_confirmation,
+                    }),
+                ],
+            ) = acts
+            {
+                let at = if is_later { 0 } else { chores.len() };
+                *needs_confirmation |= confirms && !new.is_empty();
+                chores.splice(at..at, new.drain(..));
+            }
+        }
+        self.tasks
+            .splice(place..place, Task::of_chores(new, confirms));
+    }
+
+    /// Turns its stakes into steps, and into the work that follows it. The cautions of rules become remarks if there is no
+    /// room.
+    pub(crate) fn with_precautions(mut self) -> Self {
         let stakes = std::mem::take(&mut self.stakes);
-        self.tasks.splice(..0, stakes.confirmation());
-        self.cautions.splice(..0, stakes.cautions());
+        self.save_before(None, Chore::of(Kind::SaveMemory, stakes.memory));
+        let mut unsaved = IndexSet::new();
+        for node in stakes.files {
+            match self
+                .tasks
+                .iter()
+                .position(|task| task.has(&node, Act::is_start))
+            {
+                Some(place) => self.insert_chores(
+                    place,
+                    Vec::from_iter(Chore::of(Kind::SaveFiles, [node])),
+                    true,
+                ),
+                None => _ = unsaved.insert(node),
+            }
+        }
+        let stopped = &(&stakes.must_not_run | &unsaved) | &stakes.to_kill;
+        let stops = |node: &&String| {
+            self.tasks
+                .iter()
+                .any(|task| task.has(node, |act| matches!(act, Act::ByHand(Work::Stop { .. }))))
+        };
+        let held = stopped
+            .difference(&stakes.to_kill)
+            .filter(|node| !stops(node));
+        let first = [
+            Chore::of(Kind::Kill, &stakes.to_kill),
+            Chore::of(Kind::StopStranger, &stakes.displaced),
+            Chore::of(Kind::Hold, held),
+        ];
+        let confirms =
+            !(unsaved.is_empty() && stakes.to_kill.is_empty() && stakes.displaced.is_empty());
+        self.insert_chores(0, first.into_iter().flatten().collect(), confirms);
+        let last = [
+            Chore::of(Kind::SaveFiles, &unsaved),
+            Chore::of(Kind::Release, stopped.difference(&stakes.forgotten)),
+            Chore::of(Kind::NeverStart, stopped.intersection(&stakes.forgotten)),
+        ];
+        self.afterwards.splice(..0, last.into_iter().flatten());
+        if !stakes.given_up.is_empty() {
+            let masters = Sentence::nodes(&stakes.given_up);
+            self.cautions
+                .insert(0, sentence!("This gives up all keys of {}.", masters));
+        }
         let others = self
             .cautions
             .split_off(MOST_CAUTIONS.min(self.cautions.len()));
         self.remarks.splice(..0, others);
         self
+    }
+
+    /// Its chores in one or two sentences, for the results that have no room for each step.
+    pub(crate) fn precautions(&self) -> Vec<Sentence> {
+        let during = self.acts().flat_map(|(_, act)| act.chores());
+        let all: Vec<&Chore> = during.chain(&self.afterwards).collect();
+        let names = |kinds: &[Kind]| {
+            let meant = all.iter().filter(|chore| kinds.contains(&chore.kind));
+            let nodes: IndexSet<&String> = meant.flat_map(|chore| &chore.nodes).collect();
+            (!nodes.is_empty()).then(|| Sentence::nodes(nodes))
+        };
+        let held = names(&[Kind::Hold, Kind::Kill]).map(|nodes| {
+            sentence!(
+                "Make sure first that {} cannot run, also at another address.",
+                nodes
+            )
+        });
+        let saved = names(&[Kind::SaveMemory, Kind::SaveFiles]).map(|nodes| {
+            sentence!(
+                "This overwrites what {} may have, so the script tells you when to save that.",
+                nodes
+            )
+        });
+        held.into_iter().chain(saved).collect()
     }
 }

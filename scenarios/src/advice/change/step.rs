@@ -40,6 +40,10 @@ pub(crate) enum Action {
         slots: Vec<SlotRange>,
         from: String,
     },
+    /// Prints its number of keys, and fails if that is far below the one in the table of copies.
+    CompareKeys {
+        in_table: Option<u64>,
+    },
     Pod(PodAct),
     ByHand(Work),
 }
@@ -88,7 +92,8 @@ pub(crate) enum Fact {
     Knows(String),
     /// It is a replica of this node.
     Follows(String),
-    Forgot(Word),
+    /// It no longer lists the old id of this node.
+    Forgot(String),
     /// It does not reach the old id of this node, or has forgotten it.
     LostContact(String),
     /// The same, and no other node has answered at its address.
@@ -252,8 +257,8 @@ impl Fact {
     fn word(&self) -> Option<Word> {
         match self {
             Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
-            Self::Forgot(id) => Some(id.clone()),
             Self::SeesOwner { owner: name, .. }
+            | Self::Forgot(name)
             | Self::LostContact(name)
             | Self::SeesDown(name) => Some(Word::old_id(name)),
             Self::Setting { .. } => Some(Word::Config),
@@ -324,6 +329,7 @@ impl Action {
             Self::None
             | Self::Sleep { .. }
             | Self::Import { .. }
+            | Self::CompareKeys { .. }
             | Self::Pod(_)
             | Self::ByHand(_) => &[],
         }
@@ -332,7 +338,7 @@ impl Action {
     fn in_drill(&self, node: &str) -> Vec<NewStep> {
         let run = |command| NewStep::new("run", drill_command(command)).set("on", node);
         match self {
-            Self::None | Self::Sleep { .. } => Vec::new(),
+            Self::None | Self::Sleep { .. } | Self::CompareKeys { .. } => Vec::new(),
             Self::Send(command) => vec![run(command)],
             Self::Try(command) => vec![run(command).set("optional", true)],
             Self::Import { slots, from } => {
@@ -389,7 +395,7 @@ impl Step {
         let words = self.words();
         let named = words.iter().filter_map(Word::node).map(str::to_owned);
         let holders = self.checks().filter_map(|check| check.fact.holder());
-        let is_asked = !matches!(self.action, Action::ByHand(Work::Save { .. }));
+        let is_asked = !matches!(self.action, Action::ByHand(Work::Chores { .. }));
         is_asked
             .then(|| self.node.clone())
             .into_iter()
@@ -403,7 +409,7 @@ impl Step {
     pub(crate) fn longest_us(&self, scenario: &Scenario) -> u64 {
         const SECOND_US: u64 = 1_000_000;
         let action_us = match &self.action {
-            Action::None => 0,
+            Action::None | Action::CompareKeys { .. } => 0,
             Action::Send(_) | Action::Try(_) => SECOND_US,
             Action::Sleep { seconds } => seconds * SECOND_US,
             Action::Import { slots, .. } => slots

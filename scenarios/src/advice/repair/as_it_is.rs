@@ -34,12 +34,6 @@ pub(crate) struct Remedy {
     pub(crate) applied: Applied,
 }
 
-/// For nodes that may only have new addresses.
-pub(super) struct Moved {
-    pub(super) remedy: Remedy,
-    pub(super) is_likely: bool,
-}
-
 impl AsItIs {
     /// # Errors
     /// Why the cluster cannot be simulated.
@@ -144,32 +138,21 @@ impl AsItIs {
             Sentence::nodes(&down),
             if down.len() > 1 { " all" } else { "" },
         );
-        let without = self.is_down().then(|| self.patient().repair(&self.trial));
-        let without = without
-            .flatten()
-            .map(|repair| repair.change.with_confirmation());
         let start = bring_back(layout).and_then(|start| {
             tried(layout, start, Some(sentence!("{} can be started", nodes))).ok()
         });
         let when = start
             .is_some()
             .then(|| sentence!("{} cannot{all} be started", nodes));
-        let without = without.and_then(|change| tried(layout, change, when).ok());
-        start.into_iter().chain(without).collect()
+        start.into_iter().chain(self.without_lost(when)).collect()
     }
 
-    /// Nodes that have all got new addresses look dead to each other. We suspect that if only one node answers, and expect
-    /// it if the others have the addresses of no pod.
-    pub(super) fn moved(&self) -> Option<Moved> {
-        let layout = &self.idle.layout;
-        let down = layout.all(|node| layout.troubles[node].condition == Some(Condition::Down));
-        let is_likely =
-            layout.scenario.deployment.has_pods() && down.iter().all(|node| !layout.is_pod(*node));
-        if self.has_stranger() || !is_likely && layout.running().len() > 1 {
-            return None;
-        }
-        let remedy = meet_at_new_addresses(layout, &down)?;
-        Some(Moved { remedy, is_likely })
+    /// The remedy if no node that is down returns.
+    pub(super) fn without_lost(&self, when: Option<Sentence>) -> Option<Remedy> {
+        let repair = self
+            .is_down()
+            .then(|| self.patient().repair(&self.trial))??;
+        tried(&self.idle.layout, repair.change.with_precautions(), when).ok()
     }
 }
 
@@ -196,7 +179,7 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
         "{} can be found at a new address",
         Sentence::nodes(layout.names(moved))
     );
-    let mut change = start_and_meet(&layout, &[], moved)?.with_confirmation();
+    let mut change = start_and_meet(&layout, &[], moved)?.with_precautions();
     change
         .remarks
         .push("A replica may take over while the nodes find each other.".into());

@@ -6,8 +6,10 @@ use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, cod
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::inquiry::Inquiry;
-use super::of_real_cluster::{self, Repair, Tried};
+use super::of_real_cluster::{self, Tried};
 use super::remedies::{self, AttachedRepair};
+use super::script_steps::Repair;
+use super::while_up;
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::incomplete_list::PARTIAL;
 use crate::drill::node_patterns::ZoneRule;
@@ -35,6 +37,8 @@ pub struct Examined {
     further: Vec<NextStep>,
     /// For the troubles of a cluster that is not down.
     remedies: Vec<AttachedRepair>,
+    /// For the diagnostic about its copies.
+    while_up: Option<Diagnostic>,
 }
 
 /// Where the scripts of an [`Examined`] cluster are, as far as they were written.
@@ -43,13 +47,6 @@ pub struct Scripts {
     pub look: Option<PathBuf>,
     pub repairs: Vec<PathBuf>,
     pub remedies: Vec<PathBuf>,
-}
-
-fn step(repair: &Repair, file: Option<&PathBuf>) -> NextStep {
-    NextStep {
-        when: repair.when.clone(),
-        ..repair.advice.next_step(file.map(PathBuf::as_path))
-    }
 }
 
 #[doc(hidden)]
@@ -100,7 +97,13 @@ impl Diagnosed<'_> {
             notes,
             diagnosis.is_unlike_its_drill,
         );
-        let tried = of_real_cluster::tried(&imported, &diagnosis, &text, progress);
+        let (while_up, tried) = match while_up::find(&imported, &diagnosis) {
+            Some((found, tried)) => (Some(found), tried),
+            None => (
+                None,
+                of_real_cluster::tried(&imported, &diagnosis, &text, progress),
+            ),
+        };
         let remedies =
             wants_remedies.then(|| remedies::find(&imported, &diagnosis, &text, progress));
         text.extend(tried.steps.as_deref());
@@ -116,6 +119,7 @@ impl Diagnosed<'_> {
             repairs: tried.repairs,
             further: tried.further,
             remedies: remedies.unwrap_or_default(),
+            while_up,
         }
     }
 }
@@ -145,28 +149,41 @@ impl Examined {
         let each = numbered.map(|(index, AttachedRepair { code, node, repair })| {
             Diagnostic::new(Severity::Note, code.clone(), "")
                 .nodes([node])
-                .next(step(repair, scripts.remedies.get(index)))
+                .next(repair.step(scripts.remedies.get(index).map(PathBuf::as_path)))
         });
-        each.collect()
+        let of_copies = self.way(scripts).filter(|_| self.while_up.is_some());
+        each.chain(of_copies).collect()
     }
 
-    /// The ways out of the outage.
     fn next_steps(&self, scripts: &Scripts) -> Vec<NextStep> {
-        let steps = self
+        let files = scripts.repairs.iter().map(|file| Some(file.as_path()));
+        let each = self
             .repairs
             .iter()
-            .enumerate()
-            .map(|(index, repair)| step(repair, scripts.repairs.get(index)));
-        let first = self.inquiry.steps(scripts.look.as_deref()).into_iter();
-        first.chain(steps).chain(self.further.clone()).collect()
+            .zip(files.chain(std::iter::repeat(None)));
+        let of_repairs = each.flat_map(|(repair, file)| repair.steps(file));
+        let urgent = self.repairs.iter().flat_map(|repair| repair.urgent.clone());
+        let first = urgent.chain(self.inquiry.steps(scripts.look.as_deref()));
+        first
+            .chain(of_repairs)
+            .chain(self.further.clone())
+            .collect()
     }
 
-    /// Why the cluster is down, with the ways out.
+    /// Why the cluster is down, with the way out.
     #[must_use]
     pub fn outage(&self, scripts: &Scripts) -> Option<Diagnostic> {
+        self.diagnosis.outage.as_ref()?;
+        self.way(scripts)
+    }
+
+    /// The outage, or else the copies that a start could overwrite, with what to do.
+    #[must_use]
+    pub fn way(&self, scripts: &Scripts) -> Option<Diagnostic> {
+        let found = self.diagnosis.outage.as_ref().or(self.while_up.as_ref())?;
         Some(Diagnostic {
             next_steps: self.next_steps(scripts),
-            ..self.diagnosis.outage.clone()?
+            ..found.clone()
         })
     }
 }
@@ -183,7 +200,7 @@ fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
         text +=
             &line(&Sentence::join([vec![step.sentence()], step.cautions].concat(), " ").in_drill());
     }
-    for Repair { when, advice } in &tried.repairs {
+    for Repair { when, advice, .. } in &tried.repairs {
         let label = when
             .as_ref()
             .map(|when| format!("If {}: ", when.in_drill()));

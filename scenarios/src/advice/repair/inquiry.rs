@@ -5,24 +5,25 @@ use std::path::Path;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
+use crate::advice::change::chore::{Chore, Kind};
 use crate::diagnosis::phrases::some_of;
 use crate::import::facts::copies::choice::Choice;
 use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::read::look;
 
-const IN_A_HURRY: &str = "If you cannot wait for that, give `redrill incident` the copy to keep with --keep NODE, or a \
-                          node that cannot start with --gone NODE";
+const BY_HAND: &str = "Choose the copy to keep, and ask `redrill incident` again with --keep NODE. Its repair saves the others";
 
-const BY_HAND: &str = "Save the files of all these nodes. Then give `redrill incident` the copy to keep with --keep NODE";
-
-/// It comes before all repairs, which then have conditions.
+/// It takes the place of a repair.
 #[derive(Clone, Debug, Default)]
 pub struct Inquiry {
     /// The nodes on whose hosts [`Self::script`] is to run.
     pub files_of: Vec<String>,
     /// Whether the running nodes are to be asked first.
     pub asks_nodes: bool,
+    /// What must not happen meanwhile.
+    first: Vec<NextStep>,
+    /// The first of these is the look, if there is one.
     steps: Vec<NextStep>,
     /// For a node that may be in no list.
     pub of_unlisted: Option<NextStep>,
@@ -33,6 +34,7 @@ struct Open {
     not_to_start: Vec<usize>,
     loading_masters: Vec<usize>,
     silent: Vec<usize>,
+    syncing: Vec<usize>,
     files: Vec<usize>,
     by_hand: Vec<NextStep>,
 }
@@ -40,55 +42,67 @@ struct Open {
 impl Open {
     fn of(imported: &Imported<'_>) -> Self {
         let mut open = Self::default();
-        for shard in imported.lost_shards() {
-            let choice = shard.choice();
-            let is_open = !matches!(choice, Choice::Keep(_));
-            open.add_choice(imported, shard, choice);
-            if imported.is_displaced(shard.master) {
-                let replicas = shard
-                    .copies
-                    .iter()
-                    .filter(|copy| !copy.is_master() && !copy.runs());
-                open.not_to_start.extend(replicas.map(|copy| copy.node));
-            } else if let Some(master) = shard.of_listed_master().filter(|_| is_open) {
-                if master.is_loading {
-                    open.loading_masters.push(master.node);
-                } else if !master.runs() && master.can_serve() {
-                    open.not_to_start.push(master.node);
-                }
-            }
+        for shard in imported.shards_at_stake() {
+            open.add_choice(imported, shard);
+            let heir = shard.kept().and_then(|kept| Some(kept.copy?.node));
+            let stopped = shard.copies.iter().filter(|copy| {
+                !copy.runs()
+                    && !copy.is_loading
+                    && copy.content != Content::Gone
+                    && !imported.is_displaced(copy.node)
+                    && Some(copy.node) != heir
+            });
+            open.not_to_start.extend(stopped.map(|copy| copy.node));
+            let loading = shard.of_listed_master().filter(|master| master.is_loading);
+            open.loading_masters.extend(
+                loading
+                    .filter(|_| shard.kept().is_none())
+                    .map(|master| master.node),
+            );
         }
+        open.files.extend(imported.may_have_last_copy());
         open
     }
 
-    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard, choice: Choice) {
-        let name = |node: usize| imported.any_name(node);
+    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard) {
+        let names = |nodes: [usize; 2]| Sentence::nodes(imported.names(nodes));
         let unordered = sentence!(
-            "Nothing shows which copy of the shard of {} is the newest, so redrill has no safe way",
-            Sentence::node(name(shard.master))
+            "Nothing shows which copy of the shard of {} is the newest",
+            Sentence::node(imported.any_name(shard.master))
         );
-        let why = match choice {
+        let why = match shard.choice() {
             Choice::Keep(kept) => {
                 let start = kept
                     .copy
                     .and_then(|copy| start_of_forgotten(imported, &copy));
-                return self.by_hand.extend(start);
+                return self.by_hand.extend(start.into_iter().flatten());
             }
             Choice::Look(mut copies) => {
-                // No folder has the id of a displaced master. Alternatives cover its cases, but not those of lone nodes.
-                copies.retain(|copy| !imported.is_displaced(copy.node));
+                // No folder has the id of a displaced master. The repair looks for it, unless lone nodes have keys.
                 let has_lone = shard
                     .copies
                     .iter()
                     .any(|copy| imported.lone(copy.node).is_some());
-                if !copies.is_empty() || !has_lone {
+                let is_sought = |copy: &ShardCopy| imported.is_displaced(copy.node);
+                let are_all_asked = copies
+                    .iter()
+                    .all(|copy| !copy.runs() || copy.content != Content::NotSeen);
+                if !has_lone && are_all_asked && copies.iter().any(is_sought) {
+                    return;
+                }
+                copies.retain(|copy| !is_sought(copy));
+                if !copies.is_empty() {
                     return copies.iter().for_each(|copy| self.add(copy));
                 }
                 unordered
             }
             Choice::Diverged(nodes) => sentence!(
-                "The copies on {} seem to have diverged: each may have writes that the other lacks, so redrill chooses none",
-                Sentence::nodes(nodes.map(name))
+                "The copies on {} seem to have diverged: each may have writes that the other lacks",
+                names(nodes)
+            ),
+            Choice::Disputed(nodes) => sentence!(
+                "The times, sizes and offsets of the copies on {} disagree about which is newer",
+                names(nodes)
             ),
             Choice::Unordered => unordered,
         };
@@ -97,27 +111,29 @@ impl Open {
     }
 
     fn add(&mut self, copy: &ShardCopy) {
-        if copy.runs() && copy.content == Content::NotSeen {
+        if copy.runs() && copy.is_loading {
+            self.syncing.push(copy.node);
+        } else if copy.runs() && copy.content == Content::NotSeen {
             self.silent.push(copy.node);
         } else {
             self.files.push(copy.node);
         }
     }
 
-    fn cautions(&self, imported: &Imported<'_>) -> impl Iterator<Item = Sentence> {
-        let names = |nodes: &[usize]| {
-            (!nodes.is_empty()).then(|| some_of(&imported.names(nodes.iter().copied())))
-        };
-        let down = names(&self.not_to_start).map(|names| {
+    fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
+        let hold = Chore::of(
+            Kind::Hold,
+            imported.names(self.not_to_start.iter().copied()),
+        );
+        let hold = hold.map(|chore| chore.sentence(&|name| imported.is_master(name)));
+        let loading = imported.names(self.loading_masters.iter().copied());
+        let kill = (!loading.is_empty()).then(|| {
             sentence!(
-                "Do not start {} yet: a replica copies its master, whatever that has.",
-                names
+                "When the data are loaded on {}, they overwrite the other copies. Kill that process if you need more time",
+                some_of(&loading)
             )
         });
-        let loading = names(&self.loading_masters).map(|names| {
-            sentence!("When the data are loaded on {}, they overwrite the other copies. Kill that process if you need more time.", names)
-        });
-        down.into_iter().chain(loading)
+        kill.into_iter().chain(hold).map(NextStep::new).collect()
     }
 
     /// What the running nodes say often makes a look at files needless.
@@ -130,11 +146,13 @@ impl Open {
         Some(if self.asks_nodes(imported) {
             let action = "Let redrill ask all nodes, to see which copy is the newest";
             imported.known.ask_all(action)
-        } else if !self.files.is_empty() {
+        } else if !self.syncing.is_empty() {
             NextStep::new(sentence!(
-                "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
-                names(&self.files)
+                "Wait until the data of the last full sync are loaded on {}, and ask again",
+                names(&self.syncing)
             ))
+        } else if !self.files.is_empty() {
+            look_at(&names(&self.files))
         } else if !self.silent.is_empty() {
             NextStep::new(sentence!(
                 "Find out why INFO gets no answer from {}, and ask again",
@@ -146,45 +164,55 @@ impl Open {
     }
 }
 
+fn look_at(nodes: &Sentence) -> NextStep {
+    NextStep::new(sentence!(
+        "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
+        nodes
+    ))
+}
+
 /// No list has the address of this master, so no script can wait for it.
-fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<NextStep> {
-    let name = &imported
+fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<[NextStep; 2]> {
+    let named = imported
         .nodes
         .get(kept.node)
-        .filter(|named| named.is_added)?
-        .name;
+        .filter(|named| named.is_added)?;
+    let name = Sentence::node(&named.name);
     let how = match kept.place {
         Place::Snapshot => " with appendonly no",
         Place::AppendOnlyFile => " with appendonly yes",
         Place::Files | Place::Memory | Place::LoadedFiles => "",
     };
-    Some(NextStep {
-        when: kept
-            .seen()
-            .is_none()
-            .then(|| sentence!("{} can be started", Sentence::node(name))),
+    let start = sentence!(
+        "Save the data of the replicas of {}. Then start it{how}, and give `redrill incident` its address too",
+        name
+    );
+    let otherwise = NextStep {
+        when: Some(sentence!("{} cannot start", name)),
         ..NextStep::new(sentence!(
-            "Save the data of the replicas of {}. Then start it{how}, and give `redrill incident` its address too",
-            Sentence::node(name)
+            "Ask `redrill incident` again with --gone {}",
+            name
         ))
-    })
+    };
+    Some([NextStep::new(start), otherwise])
 }
 
 /// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
-/// A master that has lost only its `nodes.conf` is in no list either.
-fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
+fn lacks_replicas(imported: &Imported<'_>, master: usize) -> bool {
     let state = &imported.state;
     let replicas = |master: usize| state.replicas_of(master).count();
-    let counts: Vec<usize> = state.owners().map(replicas).collect();
-    let has_few = |master: &usize| {
-        let own = replicas(*master);
-        let richer = counts.iter().filter(|count| **count > own).count();
-        richer > 0 && richer >= counts.len() / 2
-    };
+    let richer = state
+        .owners()
+        .filter(|other| replicas(*other) > replicas(master))
+        .count();
+    richer > 0 && richer >= state.owners().count() / 2
+}
+
+/// A master that has lost only its `nodes.conf` is in no list either.
+fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
+    let lost = imported.state.lost_owners();
     let masters = imported.names(
-        state
-            .lost_owners()
-            .filter(|master| has_few(master) || imported.is_displaced(*master)),
+        lost.filter(|master| lacks_replicas(imported, *master) || imported.is_displaced(*master)),
     );
     (!masters.is_empty() && imported.known.given.is_empty()).then(|| NextStep {
         when: Some(sentence!(
@@ -195,21 +223,54 @@ fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
     })
 }
 
+/// Such a replica overwrites its files when it starts, also after the keys of its shard were given up.
+fn save_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
+    let mut shards = imported.lost_shards().iter();
+    let is_suspect = shards.any(|shard| {
+        shard.has_no_key()
+            && shard.master < imported.nodes.len()
+            && lacks_replicas(imported, shard.master)
+    });
+    is_suspect.then(|| NextStep::new(
+        "Other shards have more replicas, so the cluster may have forgotten one. Copy the files of each stopped node that is not in the table to a safe place",
+    ))
+}
+
 impl Inquiry {
     pub(super) fn of(imported: &Imported<'_>) -> Self {
-        let open = Open::of(imported);
+        let mut open = Open::of(imported);
+        if !open.syncing.is_empty() {
+            open.files.clear();
+        }
         let asks_nodes = open.asks_nodes(imported);
         let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
         steps.extend(open.by_hand.clone());
-        if let Some(first) = steps.first_mut() {
-            first.cautions.extend(open.cautions(imported));
-        }
+        let first = if steps.is_empty() {
+            Vec::from_iter(save_unlisted(imported))
+        } else {
+            open.precautions(imported)
+        };
         let files = imported.names(open.files).into_iter();
         Self {
             files_of: files.filter(|_| !asks_nodes).map(str::to_owned).collect(),
             asks_nodes,
+            first,
             steps,
             of_unlisted: of_unlisted(imported),
+        }
+    }
+
+    /// For a `nodes.conf` alone, which does not show whether any node runs.
+    pub(super) fn of_all_files(imported: &Imported<'_>) -> Self {
+        let all = imported.names(0..imported.nodes.len());
+        Self {
+            files_of: all.into_iter().map(str::to_owned).collect(),
+            steps: vec![NextStep {
+                when: Some("all are stopped".into()),
+                cautions: vec!["Start none yet: a master overwrites the copies of its replicas, also newer ones.".into()],
+                ..look_at(&"all nodes".into())
+            }],
+            ..Self::default()
         }
     }
 
@@ -227,18 +288,19 @@ impl Inquiry {
     /// `file` is where its script is, if that was written.
     pub(super) fn steps(&self, file: Option<&Path>) -> Vec<NextStep> {
         let mut steps = self.steps.clone();
-        if let Some((first, file)) = steps.first_mut().zip(file) {
+        if let Some((look, file)) = steps.first_mut().zip(file) {
             let path = command_line(&[file.display().to_string()]);
-            first
-                .commands
+            look.commands
                 .push(format!("sh {path} DATA_FOLDER >>files.txt"));
         }
-        steps.extend(self.of_unlisted.clone());
-        steps
+        [self.first.clone(), steps].concat()
     }
 
-    /// It comes after the repairs.
+    /// For those who cannot look.
     pub(super) fn shortcut(&self) -> Option<NextStep> {
-        (self.asks_nodes || !self.files_of.is_empty()).then(|| NextStep::new(IN_A_HURRY))
+        (self.asks_nodes || !self.files_of.is_empty()).then(|| NextStep {
+            when: Some("a node cannot start, or you cannot wait".into()),
+            ..NextStep::new("Ask `redrill incident` again with --gone NODE, or with --keep NODE")
+        })
     }
 }

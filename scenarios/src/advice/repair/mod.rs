@@ -1,11 +1,15 @@
 //! Finds the changes that get a cluster out of an outage: at the end of a run, in a drill, or on real nodes.
 
-mod alternatives;
 pub(crate) mod as_it_is;
+mod chosen;
+mod cold_start;
 pub(crate) mod examined;
 pub(crate) mod inquiry;
+mod moved;
 mod of_lone_nodes;
 pub(crate) mod of_real_cluster;
 pub(crate) mod of_run;
 mod outsiders;
 mod remedies;
+pub(crate) mod script_steps;
+mod while_up;

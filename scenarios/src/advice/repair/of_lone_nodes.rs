@@ -10,8 +10,8 @@ use redrill_node::{NodeFlags, SavedNode};
 use redrill_reports::diagnostics::RealNames;
 use redrill_sim::words::list;
 
-use super::of_real_cluster::Repair;
 use super::outsiders::{Extended, Simulated};
+use super::script_steps::Repair;
 use crate::advice::change::{Act, Change};
 use crate::advice::rules::membership::{self, NewShard, Newcomer};
 use crate::diagnosis::of_real_cluster::Diagnosis;

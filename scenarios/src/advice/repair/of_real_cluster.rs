@@ -1,62 +1,52 @@
-//! Tries the repairs of a cluster that is down now. A list of nodes can fit several causes, and each gets its own.
+//! Finds the one way out for a cluster that is down now, and tries it.
 
-use redrill_reports::advice::Instructions;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
-use super::alternatives::{self, Alternative};
-use super::as_it_is::{self, AsItIs, Moved, Remedy};
+use super::as_it_is::{self, AsItIs, Remedy};
+use super::chosen::Chosen;
 use super::inquiry::Inquiry;
-use super::of_lone_nodes;
 use super::of_run::{MOST_NODES, WORKED};
+use super::script_steps::Repair;
+use super::{cold_start, moved, of_lone_nodes};
+use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{master_hangs, min_replicas};
+use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slots};
 use crate::drill::written::NewDrill;
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 use crate::layout::Layout;
 use crate::run::servers::RealServers;
 
-const NONE_FITS: &str =
-    "If no condition fits, give `redrill incident` each node that cannot start with --gone NODE";
+const LONE_ARE_LEFT: &str = "Ask redrill again with the same addresses";
 
-const LONE_ARE_LEFT: &str = "Afterwards, ask redrill again with the same addresses";
-
-const SLOTS_ARE_LEFT: &str = "Afterwards, ask redrill again: some slots may still have no owner";
-
-/// Commands that have ended the outage in the simulation.
-#[derive(Clone, Debug)]
-pub struct Repair {
-    /// Completes "if". Repairs with a condition are alternatives.
-    pub when: Option<Sentence>,
-    pub advice: Instructions,
-}
-
-impl Repair {
-    /// Its run has the keys where we assume them, so we quote no loss from it.
-    fn of(remedy: Remedy) -> Self {
-        let shell = remedy.application.layout.shell();
-        Self {
-            advice: shell.advice(&remedy.change, [WORKED.into()]),
-            when: remedy.when,
-        }
-    }
-}
-
-/// An alternative that has not worked in the simulation.
-struct Failure {
-    when: Option<Sentence>,
-    why: Sentence,
-}
+const SLOTS_ARE_LEFT: &str = "Ask redrill again: some slots may still have no owner";
 
 #[derive(Default)]
 pub(crate) struct Tried {
     pub(crate) inquiry: Inquiry,
+    /// In the order in which they are run.
     pub(crate) repairs: Vec<Repair>,
-    /// What to do if there are no repairs, or if they are not enough.
+    /// What to do if there are no repairs, or if they are not enough. Those with a condition come last.
     pub(crate) further: Vec<NextStep>,
     /// A repair as steps for the drill.
     pub(crate) steps: Option<String>,
+}
+
+/// What gives each shard a master.
+#[derive(Default)]
+struct Way {
+    remedies: Vec<Remedy>,
+    /// Why there is no remedy.
+    failure: Option<NextStep>,
+    /// What to do if it does not fit.
+    otherwise: Vec<NextStep>,
+}
+
+/// Its run has the keys where we assume them, so we quote no loss from it.
+fn repair(remedy: &Remedy) -> Repair {
+    let shell = remedy.application.layout.shell();
+    Repair::new(&shell, &remedy.change, remedy.when.clone(), WORKED)
 }
 
 pub(crate) fn tried(
@@ -73,17 +63,28 @@ pub(crate) fn tried(
     } else {
         Inquiry::default()
     };
-    let (repairs, further) = match of_lone_nodes::repair(imported, diagnosis, drill) {
-        None => return of_listed_nodes(imported, diagnosis, drill, inquiry, progress),
-        Some(Ok(repair)) => (vec![repair], vec![NextStep::new(LONE_ARE_LEFT)]),
-        Some(Err(reasons)) => (Vec::new(), reasons.into_iter().map(NextStep::new).collect()),
+    let mut tried = match of_lone_nodes::repair(imported, diagnosis, drill) {
+        None => of_listed_nodes(imported, diagnosis, drill, inquiry, progress),
+        Some(Ok(repair)) => Tried {
+            inquiry,
+            repairs: vec![repair],
+            further: vec![NextStep::new(LONE_ARE_LEFT)],
+            steps: None,
+        },
+        Some(Err(reasons)) => Tried {
+            inquiry,
+            further: reasons.into_iter().map(NextStep::new).collect(),
+            ..Tried::default()
+        },
     };
-    Tried {
-        inquiry,
-        repairs,
-        further,
-        steps: None,
-    }
+    tried.further.extend(tried.inquiry.of_unlisted.clone());
+    tried.further.extend(
+        imported
+            .known
+            .are_all_stopped()
+            .then(all_stopped::if_one_runs),
+    );
+    tried
 }
 
 fn of_listed_nodes(
@@ -97,80 +98,128 @@ fn of_listed_nodes(
         .then(|| layout(imported, diagnosis, drill))
         .flatten();
     let layout = layout.as_ref();
-    let trials = layout.map(|layout| remedies(imported, diagnosis, layout, progress));
-    let (mut remedies, mut failures) = (Vec::new(), Vec::new());
-    for trial in trials.into_iter().flatten() {
-        match trial {
-            Ok(remedy) => remedies.push(remedy),
-            Err(Failure { when, why }) => failures.push(NextStep {
-                when,
-                ..NextStep::new(sentence!(
-                    "redrill has no safe way. In the simulation of this repair, {}",
-                    why
-                ))
-            }),
-        }
+    progress("the cluster as it is");
+    if let Some(remedy) = layout.and_then(|layout| moved::meet_all(imported, layout)) {
+        // Only the IP addresses have changed.
+        let mut shell = remedy.application.layout.shell();
+        shell.lack_port = layout
+            .map(|layout| layout.shell().lack_port)
+            .unwrap_or_default();
+        return Tried {
+            repairs: vec![Repair::new(
+                &shell,
+                &remedy.change,
+                remedy.when.clone(),
+                WORKED,
+            )],
+            further: Vec::from_iter(moved::if_not(imported)),
+            ..Tried::default()
+        };
     }
-    let after = remedies.first().map(|remedy| &remedy.applied.after);
+    if !inquiry.is_empty() {
+        let further = inquiry.shortcut().into_iter().chain(moved::if_so(imported));
+        return Tried {
+            further: further.collect(),
+            inquiry,
+            repairs: Vec::new(),
+            steps: layout.and_then(|layout| steps_without_lost(imported, layout)),
+        };
+    }
+    let chosen = Chosen::of(imported);
+    let cold = chosen
+        .as_ref()
+        .and_then(|chosen| Some([cold_start::steps(imported, chosen)?, chosen.otherwise()]));
+    if let Some(steps) = cold {
+        return Tried {
+            inquiry,
+            further: steps.concat(),
+            ..Tried::default()
+        };
+    }
+    progress("the repair");
+    let way = layout.map(|layout| way(imported, diagnosis, layout, chosen.as_ref()));
+    let way = way.unwrap_or_default();
+    let after = way.remedies.first().map(|remedy| &remedy.applied.after);
     let of_slots = after.or(layout).map(|after| of_slots(imported, after));
     // These come first, because a node that starts waits for all slots to have an owner.
     let mut repairs = of_slots.unwrap_or_default();
-    let steps = steps(imported, &remedies);
-    let further = if inquiry.is_empty() {
-        let has_answer = !repairs.is_empty() || !failures.is_empty();
-        further_steps(imported, &remedies, !repairs.is_empty(), has_answer)
-    } else {
-        Vec::from_iter(inquiry.shortcut())
-    };
-    let further = [failures, further].concat();
-    repairs.extend(remedies.into_iter().map(Repair::of));
+    let further = further_steps(imported, &way, !repairs.is_empty());
+    repairs.extend(way.remedies.iter().map(repair));
     Tried {
         inquiry,
         repairs,
         further,
-        steps,
+        steps: steps(imported, &way.remedies),
     }
 }
 
-fn further_steps(
-    imported: &Imported<'_>,
-    remedies: &[Remedy],
-    repairs_slots: bool,
-    has_answer: bool,
-) -> Vec<NextStep> {
+fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec<NextStep> {
     let known = imported.known;
-    let ask_all = |when: &str| {
-        let step = known.ask_all(&format!("{when}, let redrill ask all nodes"));
-        known.asked.is_none().then_some(step)
-    };
-    if remedies.is_empty() && !has_answer {
-        let way = master_hangs::way_out(imported)
+    let ask_all = known
+        .asked
+        .is_none()
+        .then(|| known.ask_all("Let redrill ask all nodes"));
+    if way.remedies.is_empty() && way.failure.is_none() && !repairs_slots {
+        let why = master_hangs::way_out(imported)
             .or_else(|| unowned_slots::obstacle(imported))
             .or_else(|| min_replicas::way_out(&imported.state))
+            .or_else(|| open_slots::way_out(imported))
             .or_else(|| {
                 (imported.nodes.len() > MOST_NODES)
                     .then(|| sentence!("redrill tries no repairs for more than {MOST_NODES} nodes"))
             });
-        let way = NextStep::new(
-            way.unwrap_or_else(|| "redrill has found no commands that repair this".into()),
-        );
-        return [way].into_iter().chain(ask_all("To learn more")).collect();
+        let steps = why
+            .map(|why| vec![why])
+            .or_else(|| start_of_idle_masters(imported));
+        let steps =
+            steps.unwrap_or_else(|| vec!["redrill has found no commands that repair this".into()]);
+        return steps
+            .into_iter()
+            .map(NextStep::new)
+            .chain(ask_all)
+            .collect();
     }
     let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
-    let may_not_fit =
-        imported.lost_masters().count() > 1 && remedies.iter().all(|remedy| remedy.when.is_some());
-    let steps = [
-        may_not_fit.then(|| NextStep::new(NONE_FITS)),
+    let of_replicas = min_replicas::way_out(&imported.state).filter(|_| way.remedies.is_empty());
+    let own = [
+        way.failure.clone(),
         are_slots_left.then(|| NextStep::new(SLOTS_ARE_LEFT)),
-        min_replicas::way_out(&imported.state)
-            .filter(|_| remedies.is_empty())
-            .map(NextStep::new),
-        ask_all("If you are unsure, or it stays down"),
+        of_replicas.map(NextStep::new),
     ];
-    steps.into_iter().flatten().collect()
+    let unsure = ask_all.map(|step| NextStep {
+        when: Some("you are unsure, or it stays down".into()),
+        ..step
+    });
+    let otherwise = way.otherwise.iter().cloned().chain(moved::if_so(imported));
+    own.into_iter()
+        .flatten()
+        .chain(otherwise)
+        .chain(unsure)
+        .collect()
 }
 
-/// The other remedies are for another cause than the one that the drill has.
+/// Their `nodes.conf` may have slots that no running node knows of, and no running node has a key that they could overwrite.
+fn start_of_idle_masters(imported: &Imported<'_>) -> Option<Vec<Sentence>> {
+    let counts = imported.known.unowned_keys.as_ref()?;
+    let has_keys = !counts.hiding.is_empty() || counts.by_node.values().any(|own| !own.is_empty());
+    let is_alone = |named: &NamedNode| {
+        imported
+            .nodes
+            .iter()
+            .all(|other| other.node.replica_of != Some(named.node.id))
+    };
+    let idle = imported.names_if(|named| {
+        named.is_lost
+            && named.master.is_none()
+            && !named.owns_slots()
+            && !named.is_added
+            && is_alone(named)
+    })?;
+    let start = Chore::of(Kind::Start { appendonly: None }, idle).filter(|_| !has_keys)?;
+    Some(vec![start.sentence(&|_| true), SLOTS_ARE_LEFT.into()])
+}
+
+/// A remedy with a guess is for another cause than the one that the drill has.
 fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
     let mut fitting = remedies.iter().filter(|_| imported.has_lost_master());
     let remedy = fitting.find(|remedy| !remedy.change.has_guess())?;
@@ -183,6 +232,12 @@ fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
     ))
 }
 
+/// No lost node returns in the drill, so it needs no choice of a copy.
+fn steps_without_lost(imported: &Imported<'_>, layout: &Layout) -> Option<String> {
+    let remedy = AsItIs::run(layout).ok()?.without_lost(None)?;
+    steps(imported, &[remedy])
+}
+
 /// The runs need the cluster as a drill.
 fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option<Layout> {
     // With slots that have no owner, no drill could begin otherwise.
@@ -192,57 +247,51 @@ fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option
     let keys = crate::drill::resolved("the imported drill", drill, &overrides);
     let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
     layout.real_names.clone_from(&diagnosis.real_names);
+    layout.reached = imported.reached();
     Some(layout)
 }
 
-/// Those for nodes that are down, or seem to be.
-fn remedies(
+fn way(
     imported: &Imported<'_>,
     diagnosis: &Diagnosis,
     layout: &Layout,
-    progress: &dyn Fn(&str),
-) -> Vec<Result<Remedy, Failure>> {
-    progress("the cluster as it is");
-    if let Some(remedy) = meet_all(imported, layout) {
-        return vec![Ok(remedy)];
-    }
+    chosen: Option<&Chosen<'_>>,
+) -> Way {
+    let has_stops = chosen.is_some_and(|chosen| chosen.to_stop().next().is_some());
     // A repair would make a hanging master delete its keys.
-    let may_repair = diagnosis.is_drill_down && master_hangs::way_out(imported).is_none();
-    let Some(Ok(as_it_is)) = may_repair.then(|| AsItIs::run(layout)) else {
-        return Vec::new();
+    let may_repair =
+        (diagnosis.is_drill_down || has_stops) && master_hangs::way_out(imported).is_none();
+    let layout = chosen
+        .filter(|_| may_repair)
+        .and_then(|chosen| chosen.after_stops(layout));
+    let (Some(chosen), Some(layout)) = (chosen, layout) else {
+        return Way::default();
     };
-    progress("each repair");
+    let Ok(as_it_is) = AsItIs::run(&layout) else {
+        return Way::default();
+    };
     if !as_it_is.needs_copies() {
-        return as_it_is.remedies().into_iter().map(Ok).collect();
+        return Way {
+            remedies: as_it_is.remedies(),
+            ..Way::default()
+        };
     }
-    let restore = |way: Alternative| {
-        let remedy = as_it_is.restore(&way.restores, way.when.clone());
-        remedy.map_err(|why| Failure {
-            when: way.when,
-            why,
-        })
+    let Some(restores) = chosen.restores(&layout) else {
+        return Way::default();
     };
-    let mut all: Vec<_> = alternatives::find(imported, layout)
-        .into_iter()
-        .map(restore)
-        .collect();
-    if let Some(Moved { remedy, is_likely }) = as_it_is.moved() {
-        all.insert(usize::from(!is_likely).min(all.len()), Ok(remedy));
+    let result = as_it_is.restore(&restores, chosen.condition());
+    Way {
+        failure: result.as_ref().err().map(no_safe_way),
+        remedies: Vec::from_iter(result),
+        otherwise: chosen.otherwise(),
     }
-    all
 }
 
-/// If each list shows all other nodes as failing, their addresses may be old. They are not if we have found the nodes there.
-fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
-    let found = &imported.disagreements;
-    let isolated = found.iter().find(|found| {
-        found.isolates_all() && (imported.known.asked.is_none() || !imported.known.given.is_empty())
-    })?;
-    let others = isolated.subjects.iter().skip(1);
-    let moved: Option<Vec<usize>> = others
-        .map(|other| layout.find(&imported.nodes[*other].name))
-        .collect();
-    as_it_is::meet_at_new_addresses(layout, &moved?)
+fn no_safe_way(why: &Sentence) -> NextStep {
+    NextStep::new(sentence!(
+        "redrill has no safe way. In the simulation of this repair, {}",
+        why
+    ))
 }
 
 /// The repairs of slots, tried in a cluster in which all masters run.
@@ -258,5 +307,5 @@ fn of_slots(imported: &Imported<'_>, layout: &Layout) -> Vec<Repair> {
         .chain(end_of_imports(imported));
     let changes = assignments.chain(others.map(|change| (change, None)));
     let remedies = changes.filter_map(|(change, when)| as_it_is::tried(layout, change, when).ok());
-    remedies.map(Repair::of).collect()
+    remedies.map(|remedy| repair(&remedy)).collect()
 }

@@ -180,7 +180,7 @@ impl Patient<'_> {
         });
         let mut change = change.clone();
         change.cautions.extend(lost.into_iter().chain(left));
-        shell.advice(&change.with_confirmation(), [WORKED.into()])
+        shell.advice(&change.with_precautions(), [WORKED.into()])
     }
 }
 

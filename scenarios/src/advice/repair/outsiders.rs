@@ -7,7 +7,7 @@ use redrill_node::{Address, NodeId};
 use redrill_reports::diagnostics::naming::Identity;
 use redrill_reports::diagnostics::{RealNames, Sentence};
 
-use super::of_real_cluster::Repair;
+use super::script_steps::Repair;
 use crate::advice::change::Change;
 use crate::advice::trial::apply::with_spare;
 use crate::drill::Condition;
@@ -118,10 +118,10 @@ impl Extended {
     pub(super) fn repair(
         &self,
         change: Change,
-        mut when: Option<Sentence>,
+        when: Option<Sentence>,
         simulated: Simulated,
     ) -> Repair {
-        let mut change = change.with_confirmation();
+        let mut change = change.with_precautions();
         let note = match simulated {
             Simulated::Yes => super::of_run::WORKED,
             Simulated::No(reason) => {
@@ -137,11 +137,11 @@ impl Extended {
         let all: Vec<Identity> = self.outsiders.iter().cloned().chain(listed).collect();
         layout.real_names = RealNames::new(&all);
 
-        let mut advice = layout.shell().advice(&change, [note.into()]);
+        let mut repair = Repair::new(&layout.shell(), &change, when, note);
         let names = RealNames::new(&self.outsiders);
-        for sentence in advice.sentences_mut().chain(&mut when) {
-            sentence.fix_names(&names);
-        }
-        Repair { when, advice }
+        repair
+            .sentences_mut()
+            .for_each(|sentence| sentence.fix_names(&names));
+        repair
     }
 }

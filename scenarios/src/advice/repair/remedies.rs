@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 use redrill_reports::diagnostics::{Code, Sentence, codes, sentence};
 
 use super::as_it_is;
-use super::of_real_cluster::Repair;
 use super::of_run::MOST_NODES;
 use super::outsiders::{Extended, Simulated};
+use super::script_steps::Repair;
 use crate::advice::change::Change;
 use crate::advice::rules::dead_ends::lift_buffer_limit;
 use crate::advice::rules::membership::{self, Newcomer};

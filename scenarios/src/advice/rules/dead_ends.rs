@@ -1,5 +1,6 @@
 //! Proposes repairs for the state in which a run has left a cluster. Those that can do no harm come first.
 
+use indexmap::IndexMap;
 use redrill_node::{NodeId, Word, quoted};
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::dead_ends::refused_replicas;
@@ -13,6 +14,7 @@ use super::moves::{self, Mover, Seat};
 use super::promotions::{Failover, keys_are_on};
 use super::restore::Restores;
 use crate::advice::change::act::{Kept, Setting};
+use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::pod_act::PodAct;
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, meet};
@@ -354,7 +356,8 @@ impl Situation<'_> {
         let mut change = Change::new(sentence!("Lift maxmemory on {}", Sentence::nodes(&names)));
         change
             .cautions
-            .push("Watch the free memory, and set a limit again when there is room.".into());
+            .push("Watch the free memory until you have set the limit again.".into());
+        change.afterwards = self.set_back("maxmemory", &names, "there is room");
         change.on_each(
             names,
             [Act::Set {
@@ -363,6 +366,25 @@ impl Situation<'_> {
             }],
         );
         Some(change)
+    }
+
+    /// No script can wait for the end of the cause. `when` completes "When".
+    fn set_back(&self, name: &'static str, nodes: &[&str], when: &'static str) -> Vec<Chore> {
+        let mut by_value: IndexMap<String, Vec<&str>> = IndexMap::new();
+        for node in nodes {
+            let config = self
+                .layout
+                .find(node)
+                .map(|node| self.layout.scenario.config_of(node));
+            if let Some(value) = config.and_then(|config| config.get(name)) {
+                by_value.entry(value).or_default().push(node);
+            }
+        }
+        let each = by_value.into_iter().filter_map(|(value, nodes)| {
+            let setting = Setting { name, value };
+            Chore::of(Kind::SetBack { setting, when }, nodes)
+        });
+        each.collect()
     }
 
     /// Only in memory: it is meant for the time until the replicas are back.
@@ -383,9 +405,10 @@ impl Situation<'_> {
             "Lower {NAME} to {left} on {}",
             Sentence::nodes(&names)
         ));
-        change.cautions.push(
-            "Writes then have fewer copies. Set it back when the replicas have returned.".into(),
-        );
+        change
+            .cautions
+            .push("Writes then have fewer copies, until you set it back.".into());
+        change.afterwards = self.set_back(NAME, &names, "the replicas are in sync again");
         change.on_each(
             names,
             [Act::Set {

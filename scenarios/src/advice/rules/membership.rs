@@ -9,7 +9,7 @@ use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::{Keys, assign};
 use crate::advice::change::act::NO_FAILOVER;
-use crate::advice::change::step::{Action, Check, Fact, Step, Word, words};
+use crate::advice::change::step::{Action, Check, Fact, Step, words};
 use crate::advice::change::{Act, Change};
 use crate::import::facts::lone_nodes::LoneNode;
 use crate::layout::Layout;
@@ -52,7 +52,7 @@ pub(crate) fn forget(layout: &Layout, ghosts: &[&str], masters: &[usize]) -> Cha
         };
         change.on_each(members.iter().copied(), [forget]);
     }
-    let is_forgotten = |ghost: &&str| Act::Wait(Fact::Forgot(Word::old_id(ghost)));
+    let is_forgotten = |ghost: &&str| Act::Wait(Fact::Forgot((*ghost).to_owned()));
     change.on_each(members, ghosts.iter().map(is_forgotten));
     let caution =
         "A forgotten node does not rejoin by itself, also if it has only moved to another address.";

@@ -311,6 +311,7 @@ impl Situation<'_> {
         for (master, id) in &old {
             change.stakes.must_not_run.insert((*master).to_owned());
             change.stakes.given_up.insert((*master).to_owned());
+            change.stakes.forgotten.insert((*master).to_owned());
             change.stakes.files.extend(self.dead_of_shard(*id));
         }
         if self.layout.lacks_engine() {

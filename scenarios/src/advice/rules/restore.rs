@@ -1,18 +1,20 @@
-//! Lets the chosen copy of each lost shard serve again: starts its node, if that is down. `promotions` does the rest.
+//! Lets the chosen copy of each shard serve again: starts its node, if that is down. `promotions` does the rest.
 //!
-//! The other nodes of the shard stay as they are. A start of theirs adds nothing to the repair, and could fail.
+//! The other stopped nodes of the shard are held until the end. A start of theirs adds nothing to the repair, and could
+//! overwrite a copy.
 
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::rejoin;
 use super::returns::start_and_meet;
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
-use crate::advice::change::step::Fact;
+use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::change::step::{Action, Fact, Step};
 use crate::advice::change::{Act, Change, Work};
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
-/// What happens to all lost shards.
+/// What happens to all shards whose copies can differ.
 #[derive(Clone, Debug)]
 pub(crate) struct Restores {
     pub(crate) shards: Vec<Restore>,
@@ -24,17 +26,37 @@ pub(crate) struct Restores {
 #[derive(Clone, Debug)]
 pub(crate) struct Restore {
     pub(crate) master: usize,
-    pub(crate) is_master_loading: bool,
-    /// Another node answers at its address.
-    pub(crate) is_master_displaced: bool,
+    pub(crate) fate: Fate,
     /// `None` if no node of the shard can start.
     pub(crate) heir: Option<Heir>,
+    /// The other nodes that do not run, and may start.
+    pub(crate) stopped: Vec<usize>,
     /// The nodes whose copies may have writes that the heir lacks.
     pub(crate) at_risk: Vec<usize>,
+    /// The other nodes that are loading their files.
+    pub(crate) loading: Vec<usize>,
     /// The running replicas that the heir contains, as far as we have seen their positions.
     pub(crate) contained: Vec<(usize, Position)>,
-    /// The replicas that would win an election as soon as the masters have their quorum again.
+    /// The running replicas that could win an election before the heir.
     pub(crate) rivals: Vec<usize>,
+}
+
+/// What has become of the master.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Fate {
+    Down,
+    /// It is down, and some nodes no longer know it.
+    Forgotten,
+    Loading,
+    /// Another node answers at its address.
+    Displaced {
+        by_lone_node: bool,
+    },
+    /// It has started with its files. If it is not the heir, the layout has it as down.
+    Restarted {
+        is_empty: bool,
+        needs_save: bool,
+    },
 }
 
 /// The node with the copy to keep. It may be the master itself.
@@ -46,8 +68,27 @@ pub(crate) struct Heir {
     /// Its start has begun, so the script only waits for it.
     pub(crate) is_loading: bool,
     pub(crate) may_have_keys: bool,
+    /// As in the table of copies.
+    pub(crate) keys: Option<u64>,
     /// What its `INFO` must show before a promotion.
     pub(crate) position: Option<Position>,
+    /// `None` if it needs nothing.
+    pub(crate) appendonly: Option<Appendonly>,
+}
+
+/// How `appendonly` of an heir can differ from that of its next start.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Appendonly {
+    /// Its next start would ignore its snapshot, and be empty.
+    MustBeOn,
+    /// It runs with this value, and only the operator knows or can change the other.
+    Check(bool),
+}
+
+impl Restore {
+    fn successor(&self) -> Option<&Heir> {
+        self.heir.as_ref().filter(|heir| heir.node != self.master)
+    }
 }
 
 fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work)> {
@@ -57,38 +98,28 @@ fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work
     })
 }
 
-/// The steps before any promotion.
+/// The steps before any promotion. Its title leaves out the stops and starts.
 pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     let (moved, down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
-    let mut change = Change::new(title(layout, down.iter().map(|(_, heir, _)| *heir)));
+    let mut change = Change::default();
     change.on_each(rivals(layout, restores), [bar("yes")]);
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
-        change.on(
-            layout.name(*node),
-            [Act::Wait(Fact::IsNotBeyond(position.clone()))],
-        );
+        let is_unchanged = Fact::IsNotBeyond(position.clone());
+        change.on(layout.name(*node), [Act::Wait(is_unchanged)]);
     }
-    let witness = layout.running().first().map(|node| layout.name(*node));
-    for (restore, heir, work) in down {
-        let is_down = still_down(layout, restore).filter(|_| heir.node != restore.master);
-        for fact in still_owns(layout, restore.master)
-            .into_iter()
-            .chain(is_down)
-        {
-            change.on_each(witness, [Act::Wait(fact)]);
-        }
-        // The drill has no node that loads. It has one that is down, or one that has loaded.
-        let start = (!layout.runs(heir.node)).then(|| Act::ByHand(work.clone()));
-        change.on(
-            layout.name(heir.node),
-            start.into_iter().chain([Act::Wait(Fact::HasLoaded)]),
-        );
+    for restore in restores {
+        change.on_each([layout.name(restore.master)], stop(layout, restore));
+    }
+    change.tasks.retain(|task| !task.acts.is_empty());
+    for (restore, heir, work) in &down {
+        start(layout, restore, heir, work, &mut change);
+    }
+    for (_, heir, work) in down {
+        let name = layout.name(heir.node);
+        change.on(name, [Act::Wait(Fact::HasLoaded)]);
         if let Work::StartFrom { appendonly } = *work {
-            change.on(
-                layout.name(heir.node),
-                [Act::Wait(Fact::LoadedWith { appendonly })],
-            );
+            change.on(name, [Act::Wait(Fact::LoadedWith { appendonly })]);
         }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
@@ -99,47 +130,182 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     }
 }
 
-fn title<'a>(layout: &Layout, heirs: impl Iterator<Item = &'a Heir>) -> Sentence {
-    let (loading, down): (Vec<&Heir>, Vec<&Heir>) = heirs.partition(|heir| heir.is_loading);
-    let sentences = [("Start", down), ("Wait for the start of", loading)].map(|(verb, heirs)| {
-        let names: Vec<&str> = heirs.iter().map(|heir| layout.name(heir.node)).collect();
-        (!names.is_empty()).then(|| sentence!("{verb} {}", Sentence::nodes(&names)))
-    });
-    Sentence::join(sentences.into_iter().flatten(), ". ")
+fn witness(layout: &Layout) -> Option<&str> {
+    layout.running().first().map(|node| layout.name(*node))
 }
 
-/// Adds what follows the promotions.
+/// For a master that runs with an older copy.
+fn stop(layout: &Layout, restore: &Restore) -> Option<Act> {
+    let Fate::Restarted {
+        is_empty,
+        needs_save,
+    } = restore.fate
+    else {
+        return None;
+    };
+    restore.successor()?;
+    Some(Act::ByHand(Work::Stop {
+        slots: layout.nodes()[restore.master].slots.clone(),
+        witness: witness(layout)?.to_owned(),
+        is_empty,
+        saves: needs_save,
+    }))
+}
+
+fn start(layout: &Layout, restore: &Restore, heir: &Heir, work: &Work, change: &mut Change) {
+    let is_down = restore
+        .successor()
+        .and_then(|_| still_down(layout, restore));
+    for fact in still_owns(layout, restore.master)
+        .into_iter()
+        .chain(is_down)
+    {
+        change.on_each(witness(layout), [Act::Wait(fact)]);
+    }
+    // The drill has no node that loads. It has one that is down, or one that has loaded.
+    if !layout.runs(heir.node) {
+        change.on(layout.name(heir.node), [Act::ByHand(work.clone())]);
+    }
+}
+
+/// What the operator does before any promotion.
+fn first_titles(layout: &Layout, restores: &[Restore]) -> Vec<Sentence> {
+    let stopped = restores
+        .iter()
+        .filter(|restore| stop(layout, restore).is_some());
+    let heirs = |is_loading| {
+        let all = started(restores)
+            .filter(move |(_, heir, work)| heir.is_loading == is_loading && **work != Work::Find);
+        all.map(|(_, heir, _)| heir.node).collect()
+    };
+    let groups: [(_, Vec<usize>); 3] = [
+        ("Stop", stopped.map(|restore| restore.master).collect()),
+        ("Start", heirs(false)),
+        ("Wait for the start of", heirs(true)),
+    ];
+    let groups = groups.into_iter().filter(|(_, nodes)| !nodes.is_empty());
+    let titles =
+        groups.map(|(verb, nodes)| sentence!("{verb} {}", Sentence::nodes(layout.names(&nodes))));
+    titles.collect()
+}
+
+/// Whether the operator may start the heirs without the checks that the script has before. With the other nodes held,
+/// only a replica that runs, or a node at a wrong address, can change what we have seen.
+fn may_start_by_hand(layout: &Layout, restores: &[Restore]) -> bool {
+    let is_still = |restore: &Restore| {
+        let is_started = restore
+            .heir
+            .as_ref()
+            .is_some_and(|heir| heir.start.is_some());
+        let is_loading = restore.heir.as_ref().is_some_and(|heir| heir.is_loading);
+        !matches!(restore.fate, Fate::Displaced { .. })
+            && stop(layout, restore).is_none()
+            && !is_loading
+            && (restore.rivals.is_empty() || !is_started)
+    };
+    restores.iter().all(is_still) && rivals(layout, restores).is_empty()
+}
+
+/// Adds what follows the promotions, and all precautions.
 pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) -> Change {
-    let heirs = restores.iter().filter_map(|restore| restore.heir.as_ref());
-    change.on_each(
-        heirs.map(|heir| layout.name(heir.node)),
-        [Act::until_serving()],
-    );
+    let heirs = || restores.iter().filter_map(|restore| restore.heir.as_ref());
+    // One that wins its election by itself has no promotion, and calls the cluster up before it has noticed anything.
+    let elected = restores
+        .iter()
+        .filter_map(Restore::successor)
+        .map(|heir| layout.name(heir.node));
+    let is_promoted = |name: &&str| {
+        change
+            .all_steps()
+            .iter()
+            .any(|step| step.after.contains(&Fact::IsMaster.on(name)))
+    };
+    let elected: Vec<&str> = elected.filter(|name| !is_promoted(name)).collect();
+    change.on_each(elected, [Act::until_master()]);
+    let names = heirs().map(|heir| layout.name(heir.node));
+    change.on_each(names, [Act::until_serving()]);
+    for heir in heirs() {
+        restore_appendonly(layout, heir, &mut change);
+    }
     change.on_each(rivals(layout, restores), [Act::until_serving(), bar("no")]);
-    // The rules of a run name all other nodes of a shard. We know which ones may have more.
+    for heir in heirs() {
+        let name = layout.name(heir.node);
+        let compare = Step::new(
+            name,
+            Action::CompareKeys {
+                in_table: heir.keys,
+            },
+        );
+        change.on(name, [Act::Repair(compare)]);
+    }
+    // The rules of a run name all other nodes of a shard. We know which ones may start, and which may have more.
     change.stakes.memory.clear();
     change.stakes.files.clear();
-    for node in restores.iter().flat_map(|restore| &restore.at_risk) {
-        change
-            .stakes
-            .overwrite(layout.name(*node), layout.runs(*node));
+    change.stakes.must_not_run.clear();
+    for restore in restores {
+        add_stakes(layout, restore, &mut change);
     }
-    // A replica that runs takes over at once. One that starts connects to the address of its master first.
-    for (restore, ..) in started(restores).filter(|(restore, heir, _)| heir.node != restore.master)
-    {
-        let master = layout.name(restore.master).to_owned();
-        if restore.is_master_loading {
-            change.stakes.to_kill.insert(master);
-        } else if restore.is_master_displaced {
-            change.stakes.displaced.insert(master);
-        } else {
-            change.stakes.must_not_run.insert(master);
-        }
-    }
-    let remark = "Afterwards, start the other nodes. They copy the data of their master.";
-    change.remarks.push(remark.into());
     change.remarks.extend(lasting_bars(layout, restores));
-    change.with_confirmation()
+    change.title_after_starts = may_start_by_hand(layout, restores).then(|| change.title.clone());
+    let mut titles = first_titles(layout, restores);
+    titles.extend(Some(change.title).filter(|title| !title.is_empty()));
+    change.title = Sentence::join(titles, ". ");
+    change.with_precautions()
+}
+
+/// The rewrite can take minutes, so it comes after the end of the outage.
+fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
+    let name = layout.name(heir.node);
+    let runs_with = match heir.appendonly {
+        None => return,
+        Some(Appendonly::MustBeOn) if layout.operations.has_config() => {
+            let (setting, kept) = (Setting::new("appendonly", "yes"), Kept::No);
+            return change.on(name, [Act::Set { setting, kept }]);
+        }
+        Some(Appendonly::MustBeOn) => false,
+        Some(Appendonly::Check(value)) => value,
+    };
+    change
+        .afterwards
+        .extend(Chore::of(Kind::MatchAppendonly(runs_with), [name]));
+}
+
+fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
+    let name = |node: &usize| layout.name(*node).to_owned();
+    let (running, down): (Vec<usize>, Vec<usize>) =
+        restore.at_risk.iter().partition(|node| layout.runs(**node));
+    let heir = restore.heir.as_ref().map(|heir| layout.name(heir.node));
+    let (loading, loaded): (Vec<usize>, Vec<usize>) = running
+        .iter()
+        .partition(|node| restore.loading.contains(node));
+    change.save_before(heir, Chore::of(Kind::SaveMemory, loaded.iter().map(name)));
+    // A node refuses `SAVE` while it loads.
+    change.save_before(heir, Chore::of(Kind::SaveFiles, loading.iter().map(name)));
+    let (stakes, master) = (&mut change.stakes, name(&restore.master));
+    stakes.files.extend(down.iter().map(name));
+    stakes.must_not_run.extend(restore.stopped.iter().map(name));
+    // A replica that runs takes over at once. One that starts connects to the address of its master first.
+    let started = restore.successor().filter(|heir| heir.start.is_some());
+    // A node that loads has started already. It would overwrite its files, or be ready before the heir.
+    let is_in_the_way =
+        |node: &&usize| down.contains(node) || started.is_some() && !layout.runs(**node);
+    let killed = restore.loading.iter().filter(is_in_the_way);
+    stakes.to_kill.extend(killed.map(name));
+    match (restore.fate, started) {
+        (Fate::Loading, Some(_)) => _ = stakes.to_kill.insert(master),
+        // A running replica tries that address every second.
+        (Fate::Displaced { by_lone_node: true }, None)
+            if restore.successor().is_some_and(|heir| heir.may_have_keys) =>
+        {
+            _ = stakes.displaced.insert(master)
+        }
+        (Fate::Displaced { .. }, Some(heir)) => {
+            stakes.displaced.insert(master);
+            stakes.files.insert(name(&heir.node));
+        }
+        (Fate::Forgotten, _) => _ = stakes.forgotten.insert(master),
+        (Fate::Down | Fate::Loading | Fate::Displaced { .. } | Fate::Restarted { .. }, _) => {}
+    }
 }
 
 /// Nothing shows who has barred a replica, so we cannot lift that.
@@ -149,7 +315,10 @@ fn lasting_bars(layout: &Layout, restores: &[Restore]) -> Option<Sentence> {
         .flat_map(|restore| layout.running_replicas_of(restore.master))
         .collect();
     barred.retain(|node| layout.state().members[*node].settings.no_failover == Ok(true));
-    (!barred.is_empty()).then(|| sentence!("{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", Sentence::nodes(layout.names(&barred))))
+    let names = Sentence::nodes(layout.names(&barred));
+    (!barred.is_empty()).then(|| {
+        sentence!("{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", names)
+    })
 }
 
 /// If a replica has taken over since we looked, a node that starts copies that one. A forgotten master owns nothing.
@@ -166,7 +335,7 @@ fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
 /// A replica that starts copies whatever answers at the address of its master.
 fn still_down(layout: &Layout, restore: &Restore) -> Option<Fact> {
     let spec = &layout.nodes()[restore.master];
-    let fact = if restore.is_master_displaced {
+    let fact = if matches!(restore.fate, Fate::Displaced { .. }) {
         Fact::LostContact
     } else {
         Fact::SeesDown
@@ -174,9 +343,11 @@ fn still_down(layout: &Layout, restore: &Restore) -> Option<Fact> {
     spec.id.map(|_| fact(spec.name.clone()))
 }
 
-/// The repair of one shard can bring the quorum back before the others have their heirs.
+/// The repair of one shard can bring the quorum back before the others have their heirs, and the stop of a master begins an
+/// election. In a single shard without a master, a rival would have won already.
 fn rivals<'a>(layout: &'a Layout, restores: &[Restore]) -> Vec<&'a str> {
-    if restores.len() == 1 || !layout.operations.has_config() {
+    let is_moot = matches!(restores, [only] if stop(layout, only).is_none());
+    if is_moot || !layout.operations.has_config() {
         return Vec::new();
     }
     let rivals = restores.iter().flat_map(|restore| &restore.rivals);

@@ -1,5 +1,6 @@
 //! Brings back the nodes that are down, or that run at an address which the others do not know.
 
+use indexmap::IndexSet;
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::keys_are_on;
@@ -21,7 +22,7 @@ pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
         .stakes
         .files
         .extend(layout.names(&replaced).into_iter().map(str::to_owned));
-    Some(change.with_confirmation())
+    Some(change.with_precautions())
 }
 
 pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Change> {
@@ -56,8 +57,15 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
         }
         let found: Vec<usize> = moved.iter().filter(is_meant).copied().collect();
         change.on_each(layout.names(&found), [Act::ByHand(Work::Find)]);
-        for &node in &found {
-            compare_with_replicas(layout, node, moved, &mut change);
+        // The master that has told us of the move has restarted too.
+        let masters = found
+            .iter()
+            .map(|node| layout.nodes()[*node].replica_of.unwrap_or(*node));
+        let masters: IndexSet<usize> = masters
+            .filter(|master| are_masters || layout.runs(*master) && !moved.contains(master))
+            .collect();
+        for master in masters {
+            compare_with_replicas(layout, master, moved, &mut change);
         }
         for name in layout.names(&found) {
             change.on(layout.name(*layout.running().first()?), [meet(name)]);

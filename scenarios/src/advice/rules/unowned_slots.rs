@@ -168,7 +168,7 @@ impl Assignment<'_> {
             heir: self.heir,
             slots: &self.slots,
         };
-        returned.protect(layout, change).with_confirmation()
+        returned.protect(layout, change).with_precautions()
     }
 
     fn own_replicas(&self) -> impl Iterator<Item = &NamedNode> {

@@ -3,7 +3,7 @@
 //! The block is a subshell. A shell reads all of it before it runs the first line, and `exit` ends only the block. So no
 //! command runs after a refusal or after a condition that did not come true.
 
-use super::lines::Lines;
+use super::lines::{Lines, afterwards};
 use super::runtime::{called_by, function};
 use super::shell::{Shell, UnknownNode, comment};
 use crate::advice::change::Change;
@@ -11,7 +11,7 @@ use crate::advice::change::Change;
 /// Otherwise zsh would not split a condition into words.
 pub(super) const AS_SH: &str = "[ -z \"${ZSH_VERSION-}\" ] || emulate sh";
 
-const END: &str = "prepare\nsteps\necho 'All steps are done.'\n";
+const END: &str = "prepare\nsteps\necho 'All steps are done.'\nafterwards\n";
 
 impl Shell<'_> {
     pub(super) fn block(&self, change: &Change) -> Result<Vec<String>, UnknownNode> {
@@ -23,9 +23,10 @@ impl Shell<'_> {
         }
         let mut writer = Lines::new(self);
         let own = format!(
-            "{}{}steps={}\n{}",
+            "{}{}{}steps={}\n{}",
             function("steps", &writer.of_change(change, 0)?),
             writer.functions,
+            afterwards(self, change)?,
             change.acts().count(),
             self.cluster_of(&steps)?
         );

@@ -10,8 +10,9 @@ use super::cluster::one_word;
 use super::kubectl;
 use super::plan::label;
 use super::shell::{COLUMNS, Shell, UnknownNode, folded, quoted};
-use crate::advice::change::Change;
+use crate::advice::change::chore::Chore;
 use crate::advice::change::step::{Action, Check, Fact, Step, Word};
+use crate::advice::change::{Change, Work};
 
 /// For a part of a step in a line of its own, without its indentation, quotes and backslash.
 const PART_COLUMNS: usize = COLUMNS - 16;
@@ -32,6 +33,28 @@ pub(super) fn folded_call(words: impl IntoIterator<Item = String>) -> String {
 pub(super) fn sentence_words(shell: &Shell<'_>, sentence: &Sentence) -> Vec<String> {
     let text = wrapped(&sentence.shown(&shell.real_names), PART_COLUMNS);
     text.lines().map(quoted).collect()
+}
+
+/// The arguments of `tell`.
+pub(super) fn chore_words(shell: &Shell<'_>, chores: &[Chore]) -> Result<Vec<String>, UnknownNode> {
+    let mut words = Vec::new();
+    for chore in chores {
+        let step = shell.step_of(chore)?;
+        words.extend(sentence_words(shell, &step.sentence()));
+        let commands = step.commands.iter();
+        words.extend(commands.map(|command| format!("--type {}", quoted(command))));
+    }
+    Ok(words)
+}
+
+/// The function that says what is left when all steps are done.
+pub(super) fn afterwards(shell: &Shell<'_>, change: &Change) -> Result<String, UnknownNode> {
+    let mut body = String::new();
+    for chore in &change.afterwards {
+        let words = chore_words(shell, std::slice::from_ref(chore))?;
+        body += &folded_call(["then_do".to_owned()].into_iter().chain(words));
+    }
+    Ok(super::runtime::function("afterwards", &body))
 }
 
 /// The option is repeated if its conditions do not fit into one line.
@@ -113,7 +136,10 @@ impl<'a> Lines<'a> {
     pub(super) fn condition(&self, own_node: &str, check: &Check) -> Result<String, UnknownNode> {
         let node = self.shell.index(&check.node)?;
         let handle = |name: &str| self.shell.handle(name);
-        let old_id = |id: &Word| Ok(self.shell.word(id)?.trim_matches('"').to_owned());
+        let old_id = |name: &str| {
+            let id = self.shell.word(&Word::old_id(name))?;
+            Ok(format!("{} {}", id.trim_matches('"'), handle(name)))
+        };
         let call = match &check.fact {
             Fact::Answers => "answers".to_owned(),
             Fact::Runs => "runs".to_owned(),
@@ -126,9 +152,9 @@ impl<'a> Lines<'a> {
             Fact::IsAlone => "sees cluster_known_nodes:1".to_owned(),
             Fact::Knows(other) => format!("knows {}", handle(other)),
             Fact::Follows(master) => format!("follows {}", handle(master)),
-            Fact::Forgot(id) => format!("forgot {}", old_id(id)?),
-            Fact::LostContact(name) => format!("lost_contact {}", old_id(&Word::old_id(name))?),
-            Fact::SeesDown(name) => format!("sees_down {}", old_id(&Word::old_id(name))?),
+            Fact::Forgot(name) => format!("forgot {}", old_id(name)?),
+            Fact::LostContact(name) => format!("lost_contact {}", old_id(name)?),
+            Fact::SeesDown(name) => format!("sees_down {}", old_id(name)?),
             Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),
@@ -149,7 +175,7 @@ impl<'a> Lines<'a> {
             Fact::OwnerRuns(slot) => format!("owner_runs {slot}"),
             Fact::Owns(slots) => format!("owns {}", ranges(slots)),
             Fact::SeesOwner { slot, owner } => {
-                format!("sees_owner {slot} {}", old_id(&Word::old_id(owner))?)
+                format!("sees_owner {slot} {}", old_id(owner)?)
             }
             Fact::NoOpenSlots => "no_open_slots".to_owned(),
             Fact::PodIsReady => {
@@ -192,6 +218,24 @@ impl<'a> Lines<'a> {
                 "fix_slots {}",
                 self.shell.address_for_cli(self.shell.index(&step.node)?)
             )],
+            Action::CompareKeys { in_table } => {
+                let keys = in_table.map(|keys| keys.to_string());
+                ["compare_keys".to_owned()]
+                    .into_iter()
+                    .chain(keys)
+                    .collect()
+            }
+            Action::ByHand(Work::Chores {
+                chores,
+                needs_confirmation,
+            }) => {
+                let function = if *needs_confirmation {
+                    "confirm"
+                } else {
+                    "remind"
+                };
+                [vec![function.to_owned()], chore_words(self.shell, chores)?].concat()
+            }
             Action::Pod(_) | Action::ByHand(_) => self.other_work(label, step)?,
         })
     }

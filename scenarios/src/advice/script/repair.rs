@@ -9,7 +9,7 @@ use std::fmt::Write;
 use indexmap::{IndexMap, IndexSet};
 use redrill_reports::rehearsal::script_comment;
 
-use super::lines::{Lines, folded_call, sentence_words};
+use super::lines::{Lines, afterwards, chore_words, folded_call, sentence_words};
 use super::runtime::{self, function};
 use super::shell::{Shell, UnknownNode, quoted};
 use crate::advice::change::act::NO_FAILOVER;
@@ -40,7 +40,10 @@ impl Numbered {
     const fn changes_cluster(&self) -> bool {
         !matches!(
             self.step.action,
-            Action::None | Action::Sleep { .. } | Action::ByHand(Work::Find | Work::Save { .. })
+            Action::None
+                | Action::Sleep { .. }
+                | Action::CompareKeys { .. }
+                | Action::ByHand(Work::Find | Work::Chores { .. })
         )
     }
 
@@ -72,6 +75,7 @@ impl Numbered {
             | Action::Send(_)
             | Action::Try(_)
             | Action::Sleep { .. }
+            | Action::CompareKeys { .. }
             | Action::Import { .. } => false,
         }
     }
@@ -140,7 +144,7 @@ impl Shell<'_> {
         let mut writer = Lines::new(self);
         let lines = writer.of_change(change, 0)?;
         let cluster = format!(
-            "steps={} protects='{}'\ntitle={}\n{}{}\n{}\n{}\n{}",
+            "steps={} protects='{}'\ntitle={}\n{}{}\n{}\n{}\n{}\n{}",
             change.acts().count(),
             protects(&steps),
             quoted(&title),
@@ -149,8 +153,13 @@ impl Shell<'_> {
             function("same_nodes", &self.same_nodes(&steps)?),
             function("previews", &self.previews(&steps)?),
             function("bars", &self.bars(&steps)),
+            afterwards(self, change)?,
         );
-        let notes = change.cautions.iter().chain(&change.remarks);
+        let precautions = change.precautions();
+        let notes = precautions
+            .iter()
+            .chain(&change.cautions)
+            .chain(&change.remarks);
         let notes: String = notes
             .map(|note| script_comment(&note.shown(&self.real_names)))
             .collect();
@@ -229,9 +238,20 @@ impl Shell<'_> {
                 words.extend(has_result.then(|| format!("\"{result}\"")));
                 text += &folded_call(words);
             }
-            if let Some(sentence) = self.work(step)?.sentence.filter(|_| step.after.is_empty()) {
-                let words = [format!("will_ask {number}")].into_iter();
-                text += &folded_call(words.chain(sentence_words(self, &sentence)));
+            let asked = if let Action::ByHand(Work::Chores {
+                chores,
+                needs_confirmation: true,
+            }) = &step.action
+            {
+                Some(chore_words(self, chores)?)
+            } else if step.after.is_empty() {
+                let sentence = self.work(step)?.sentence;
+                sentence.map(|sentence| sentence_words(self, &sentence))
+            } else {
+                None
+            };
+            if let Some(words) = asked {
+                text += &folded_call([format!("will_ask {number}")].into_iter().chain(words));
             }
         }
         Ok(text)

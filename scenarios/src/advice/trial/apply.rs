@@ -241,7 +241,8 @@ pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, Strin
             Act::ByHand(
                 Work::Start
                 | Work::StartFrom { .. }
-                | Work::Save { .. }
+                | Work::Chores { .. }
+                | Work::Stop { .. }
                 | Work::Keep { .. }
                 | Work::RestartWith(_),
             )

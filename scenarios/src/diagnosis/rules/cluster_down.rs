@@ -55,6 +55,7 @@ pub(crate) fn add_outage(found: &mut Vec<Diagnostic>, outage: Diagnostic) {
     match found.iter_mut().find(|own| own.severity == Severity::Down) {
         Some(own) => {
             own.title = outage.title;
+            own.impact = outage.impact;
             own.evidence
                 .extend(outage.consequence.into_iter().chain(outage.evidence));
             own.cautions.extend(outage.cautions);

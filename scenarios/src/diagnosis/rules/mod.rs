@@ -3,6 +3,7 @@
 
 pub(crate) mod address_reused;
 pub(crate) mod all_pods_move;
+pub(crate) mod all_stopped;
 pub(crate) mod broken_invariant;
 pub(crate) mod cluster_down;
 pub(crate) mod cluster_state_fail;
@@ -30,6 +31,7 @@ pub(crate) mod node_not_joined;
 pub(crate) mod node_silent;
 pub(crate) mod nodes_disagree;
 pub(crate) mod not_measured;
+pub(crate) mod older_than_replica;
 pub(crate) mod one_host;
 pub(crate) mod open_slots;
 pub(crate) mod other_harm;

@@ -3,12 +3,13 @@
 //! A node does not run. If it is the only replica of a master, that shard has no failover. A replica that starts overwrites
 //! its files with the data of its master, so the script first checks that the master has keys.
 
-use redrill_reports::diagnostics::{Diagnostic, Sentence, codes, sentence};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Obstacle;
 
+use super::older_than_replica;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::{some_of, warning};
+use crate::diagnosis::phrases::{ask_for_plan, warning};
 use crate::drill::Condition;
 use crate::import::facts::former_masters::FormerMaster;
 use crate::import::facts::imported::Imported;
@@ -60,14 +61,25 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
         .then(|| warning(codes::NODE_DOWN, title).details([assumption]))
 }
 
-/// For the dead replicas of masters that have restarted since.
-pub(crate) fn newer_files(imported: &Imported<'_>) -> Option<Sentence> {
-    let replicas = imported.names_if(|named| {
-        let master = named.node.replica_of.filter(|_| named.is_lost);
-        master.is_some_and(|master| imported.known.may_have_gone_back(master, named.node.id))
-    })?;
-    Some(sentence!(
-        "Copy the files of {} before a start overwrites them: the master has restarted since, and may have lost writes that they have.",
-        some_of(&replicas)
-    ))
+/// `None` if another diagnostic says when the nodes may start. Only `INFO` shows whether a master has restarted.
+pub(crate) fn step(imported: &Imported<'_>) -> Option<NextStep> {
+    let has_rivals =
+        imported.has_lost_master() || !older_than_replica::at_risk(imported).is_empty();
+    let mut replicas = imported
+        .nodes
+        .iter()
+        .filter(|named| named.is_lost && !named.lacks_shard);
+    let is_unchecked = replicas.any(|named| {
+        let master = named.node.replica_of;
+        master.is_some_and(|master| !imported.known.answers.contains_key(&master))
+    });
+    if has_rivals {
+        None
+    } else if is_unchecked && imported.known.asked.is_none() {
+        Some(imported.known.ask_all(
+            "Let redrill ask all nodes before you start a replica: if its master has restarted, it may have the only copy",
+        ))
+    } else {
+        Some(ask_for_plan(RULE.remedy))
+    }
 }

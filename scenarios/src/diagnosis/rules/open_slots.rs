@@ -3,14 +3,18 @@
 //! A slot is marked as migrating or importing, so its keys are on two masters. That is normal during a resharding.
 //! Otherwise finish it, because a failover in this state can hide the keys that have moved. The plan uses
 //! `redis-cli --cluster fix`, which may also move the keys back to their old master.
+//!
+//! It is an outage if only one of the two masters still knows of the migration, or if the target is down. Clients then cannot
+//! reach the keys that have moved.
 
-use redrill_node::SlotSet;
+use redrill_node::{NodeId, Slot, SlotSet};
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule};
+use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{some_of, warning};
 use crate::import::facts::imported::Imported;
 use crate::import::read::node_line;
@@ -40,6 +44,66 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
             })
         });
     each.collect()
+}
+
+const FINISH: &str = "If no resharding runs, finish the migration with redis-cli --cluster fix";
+
+/// The slots whose owner sends clients to a node that does not take them.
+fn misdirected(imported: &Imported<'_>) -> SlotSet {
+    let owners = imported
+        .nodes
+        .iter()
+        .filter(|named| named.owns_slots() && !named.is_lost);
+    let moving = owners.flat_map(|owner| {
+        owner
+            .node
+            .migrating
+            .iter()
+            .filter(|(slot, _)| owner.node.slots.contains(*slot))
+    });
+    let is_broken = |(slot, target): &&(Slot, NodeId)| {
+        imported.find(*target).is_some_and(|target| {
+            let imports = target.node.importing.iter().any(|(own, _)| own == slot);
+            let has_answered = imported.known.answered_at.contains_key(&target.node.id);
+            target.is_lost || has_answered && !imports
+        })
+    };
+    moving.filter(is_broken).map(|(slot, _)| *slot).collect()
+}
+
+/// The nodes are not asked at the same moment, so a resharding can look like this for an instant.
+pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
+    let stranded: SlotSet = imported
+        .known
+        .stranded
+        .iter()
+        .map(|(slot, _)| *slot)
+        .collect();
+    let cases = [
+        (
+            misdirected(imported),
+            "the owner sends clients to a node that does not take them",
+        ),
+        (
+            stranded,
+            "keys have moved to a node to which the owner sends no client",
+        ),
+    ];
+    let each = cases
+        .into_iter()
+        .filter(|(slots, _)| !slots.is_empty())
+        .map(|(slots, what)| {
+            let sentence = sentence!(
+                "The migration of {} is broken: {what}",
+                describe_slots(&slots.ranges())
+            );
+            Reason::new(codes::OPEN_SLOTS, sentence, [Unless::ItPasses])
+        });
+    each.collect()
+}
+
+pub(crate) fn way_out(imported: &Imported<'_>) -> Option<Sentence> {
+    (!reasons(imported).is_empty()).then(|| FINISH.into())
 }
 
 /// Also those that no drill can have, such as an import of a slot without an owner.

@@ -36,17 +36,32 @@ pub(crate) fn find(known: &RealCluster) -> Vec<FormerMaster<'_>> {
         .collect();
     masters()
         .filter(|node| node.flags.intersects(NodeFlags::FAIL | NodeFlags::PFAIL))
-        .filter(|node| node.slots.is_empty() && replicas_of(node) == 0)
+        .filter(|node| {
+            node.slots.is_empty()
+                && (replicas_of(node) == 0 || is_seen_with_dead_replicas(known, node))
+        })
         .filter_map(|node| add_to_shard(known, node, &mut shards))
         .collect()
 }
 
-/// Makes them the replicas that they will be.
+/// Its replicas have ended before they heard of the failover.
+fn is_seen_with_dead_replicas(known: &RealCluster, node: &SavedNode) -> bool {
+    let old_slot = latest_look(known, node.id).and_then(|look| look.slot);
+    let is_owned = |slot| known.nodes.iter().any(|owner| owner.slots.contains(slot));
+    let mut replicas = known
+        .nodes
+        .iter()
+        .filter(|replica| replica.replica_of == Some(node.id));
+    old_slot.is_some_and(is_owned)
+        && replicas.all(|replica| replica.flags.intersects(NodeFlags::FAIL | NodeFlags::PFAIL))
+}
+
+/// Makes them, and their own replicas, the replicas that they will be.
 pub(crate) fn demote(former_masters: &[FormerMaster<'_>], nodes: &mut [SavedNode]) {
     for node in nodes {
         if let Some(former) = former_masters
             .iter()
-            .find(|former| former.node.id == node.id)
+            .find(|former| former.node.id == node.id || Some(former.node.id) == node.replica_of)
         {
             node.replica_of = Some(former.successor.id);
         }

@@ -37,7 +37,7 @@ pub(crate) struct Imported<'a> {
     pub(crate) disagreements: Vec<Disagreement>,
     /// See [`orphans::Families::presumed`].
     pub(crate) presumed: SlotSet,
-    pub(super) lost_shards: OnceLock<Vec<Shard>>,
+    pub(super) shards_at_stake: OnceLock<Vec<Shard>>,
 }
 
 pub(crate) struct NamedNode {
@@ -122,7 +122,7 @@ impl<'a> Imported<'a> {
             common,
             disagreements,
             presumed: families.presumed,
-            lost_shards: OnceLock::new(),
+            shards_at_stake: OnceLock::new(),
         })
     }
 
@@ -140,6 +140,12 @@ impl<'a> Imported<'a> {
         self.nodes
             .get(node)
             .is_some_and(|named| named.condition == Some(Condition::Replaced))
+    }
+
+    /// By its role in the list.
+    pub(crate) fn is_master(&self, name: &str) -> bool {
+        let mut all = self.nodes.iter();
+        all.any(|named| named.name == name && named.master.is_none())
     }
 
     pub(crate) fn has_lost_master(&self) -> bool {

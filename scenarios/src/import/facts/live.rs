@@ -136,7 +136,14 @@ impl RealCluster {
             }
             self.join(&first, &contacts);
         }
+        let answered = contacts
+            .iter()
+            .filter(|(_, contact)| contact.view.is_some());
+        self.answered_at = answered
+            .map(|(address, contact)| (contact.id(), address.clone()))
+            .collect();
         self.count_keys(&contacts, running);
+        self.count_stranded_keys(running);
         self.add_lone_contacts(&contacts);
         self.asked_at(asked)
     }
@@ -179,7 +186,13 @@ impl RealCluster {
         sort_by_key(&mut members, |contact| contact.view.is_some());
         let mut observers = BTreeSet::new();
         let own_views = members.iter().filter_map(|contact| contact.view.as_ref());
-        let views = first.iter().chain(own_views);
+        let newest = |old| {
+            let mut later = own_views.clone();
+            later
+                .find(|new| new.observer() == View::observer(old))
+                .unwrap_or(old)
+        };
+        let views = first.iter().map(newest).chain(own_views.clone());
         let views = views.filter(|view| observers.insert(view.observer()));
         let list = merged::of_running(views.cloned().collect());
         self.nodes = list.nodes;
@@ -205,6 +218,34 @@ impl RealCluster {
             } else if node.id == contact.expected && !is_found {
                 node.flags |= NodeFlags::NOADDR;
             }
+        }
+    }
+
+    /// Clients reach the keys that a master imports only while their owner sends them there.
+    fn count_stranded_keys(&mut self, running: &mut dyn RunningNodes) {
+        for (id, address) in &self.answered_at {
+            let Some(target) = self.view_of(*id).and_then(|view| view.line(*id)) else {
+                continue;
+            };
+            let is_stranded = |slot: &Slot| {
+                let mut owners = self.nodes.iter().filter(|node| node.slots.contains(*slot));
+                owners.any(|owner| {
+                    owner.id != *id
+                        && self.has_view_of(owner.id)
+                        && !owner.migrating.contains(&(*slot, *id))
+                })
+            };
+            let open = target
+                .importing
+                .iter()
+                .filter(|_| target.replica_of.is_none());
+            let slots: Vec<Slot> = open.map(|(slot, _)| *slot).filter(is_stranded).collect();
+            let counts = (!slots.is_empty()).then(|| running.count_keys(address, &slots));
+            let each = slots.into_iter().zip(counts.flatten().unwrap_or_default());
+            self.stranded.extend(
+                each.filter(|(_, keys)| *keys > 0)
+                    .map(|(slot, _)| (slot, *id)),
+            );
         }
     }
 

@@ -43,6 +43,7 @@ pub(crate) fn mark_lost(nodes: &mut [NamedNode], known: &RealCluster) {
         let has_ended =
             known.has_logged(named.node.id, Logged::Ended) && !is_known_to_run(named, known);
         named.is_lost = is_flagged(named)
+            || known.are_all_stopped()
             || is_silent(named)
                 && (was_tried || has_ended || have_failed_since && named.owns_slots())
             || is_suspected(named, known) && (!has_majority || is_long_silent(named, known));

@@ -18,6 +18,7 @@ mod orphans;
 pub(crate) mod paste;
 pub(crate) mod pods;
 pub(crate) mod products;
+mod reached;
 pub(crate) mod real_cluster;
 pub(crate) mod refusals;
 pub(crate) mod replicas;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion};
+use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, Slot};
 
 use super::copies::told::Told;
 use super::live::Given;
@@ -44,12 +44,18 @@ pub struct RealCluster {
     pub(crate) cluster_info: cluster_info::ClusterInfo,
     /// `None` unless all nodes that run have counted them.
     pub(crate) unowned_keys: Option<KeyCounts>,
+    /// The slots in which this node has imported keys, and to which their owner sends no client.
+    pub(crate) stranded: Vec<(Slot, NodeId)>,
     /// The zones that the list of nodes names.
     zones: BTreeMap<NodeId, String>,
     /// The addresses of nodes that are missing in the list.
     pub(crate) unreached: Vec<String>,
     /// The address of the node that gave the list.
     pub(crate) asked: Option<String>,
+    /// Where each node has answered us.
+    pub(crate) answered_at: BTreeMap<NodeId, String>,
+    /// Whether `nodes` are from a `nodes.conf`.
+    pub(crate) is_of_state_file: bool,
     pub(crate) cli_options: Vec<String>,
     pub(crate) version: Option<ServerVersion>,
     /// The settings of all nodes.
@@ -118,6 +124,7 @@ impl RealCluster {
             check: CheckWarnings::in_text(&text.text()),
             zones: lists::zones(&text.text()),
             unreached,
+            is_of_state_file: is_state_file,
             ..Self::of_list(list, source)
         })
     }
@@ -131,9 +138,12 @@ impl RealCluster {
             views: list.views,
             cluster_info: cluster_info::ClusterInfo::default(),
             unowned_keys: None,
+            stranded: Vec::new(),
             zones: BTreeMap::new(),
             unreached: Vec::new(),
             asked: None,
+            answered_at: BTreeMap::new(),
+            is_of_state_file: false,
             cli_options: Vec::new(),
             version: None,
             sources: Vec::new(),
@@ -257,6 +267,18 @@ impl RealCluster {
     /// Whether the list may be that of a part of the cluster.
     pub(crate) fn is_partial(&self) -> bool {
         self.doubts.iter().any(Doubt::forbids_repair)
+    }
+
+    /// Whether nothing shows a node that runs, and so each may be stopped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_only_files(&self) -> bool {
+        self.is_of_state_file && self.answers.is_empty() && self.answers_of_unknown_nodes.is_empty()
+    }
+
+    /// People look at files when nodes are stopped.
+    pub(crate) fn are_all_stopped(&self) -> bool {
+        self.has_only_files() && !self.looks.is_empty()
     }
 
     pub(crate) fn has_two_masters(&self) -> bool {

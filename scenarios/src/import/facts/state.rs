@@ -102,6 +102,13 @@ impl Evidence<'_> {
     }
 
     fn link(&self, named: &NamedNode) -> Known<Link> {
+        // At the end of the load, its link counts as up for a moment, even if the master has ended.
+        if self
+            .answers(named)
+            .is_some_and(NodeAnswers::is_loading_sync)
+        {
+            return Err(Missing::Link);
+        }
         let since_s = self.answers(named).and_then(|answers| {
             answers.number("master_link_down_since_seconds").or(answers
                 .number("master_last_io_seconds_ago")

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Address, ServerVersion};
+use redrill_node::{Address, NodeId, ServerVersion};
 use rustc_hash::FxHashMap;
 
 use super::settings::NodeSettings;
@@ -26,6 +26,8 @@ pub struct NodeAnswers {
     pub is_busy: bool,
     /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
     pub(crate) list: Option<String>,
+    /// The replication offsets in the last packets of its peers, from `CLUSTER SHARDS`.
+    heard_offsets: BTreeMap<NodeId, u64>,
 }
 
 /// A replica in the `INFO` of its master.
@@ -58,6 +60,35 @@ impl NodeAnswers {
     /// Takes the reply to `CLUSTER NODES`.
     pub fn set_nodes(&mut self, reply: &str) {
         self.list = Some(reply.to_owned());
+    }
+
+    /// Whether its reply to `CLUSTER NODES` has a peer that does not answer. Only then are [offsets](Self::set_shards) of use.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn lists_silent_peer(&self) -> bool {
+        let mut signs = [",fail", "disconnected"].iter();
+        signs.any(|sign| self.list.as_ref().is_some_and(|list| list.contains(sign)))
+    }
+
+    /// Takes the names and values in the reply to `CLUSTER SHARDS`, in their order.
+    #[doc(hidden)]
+    pub fn set_shards(&mut self, words: &[impl AsRef<str>]) {
+        let mut node = None;
+        for pair in words.windows(2) {
+            let value = pair[1].as_ref();
+            match pair[0].as_ref() {
+                "id" => node = NodeId::from_hex(value.as_bytes()).ok(),
+                "replication-offset" => {
+                    let offset = value.parse().ok().filter(|offset| *offset > 0);
+                    self.heard_offsets.extend(node.take().zip(offset));
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub(crate) fn heard_offset(&self, peer: NodeId) -> Option<u64> {
+        self.heard_offsets.get(&peer).copied()
     }
 
     /// A number in the reply to `INFO`.
@@ -138,6 +169,12 @@ impl NodeAnswers {
 
     pub(crate) fn is_loading(&self) -> bool {
         self.field("loading") == Some("1")
+    }
+
+    /// Whether it is loading what its master has sent. Neither its memory nor its files show yet what it will have.
+    pub(crate) fn is_loading_sync(&self) -> bool {
+        let is_loading = self.is_loading() || self.field("async_loading") == Some("1");
+        is_loading && self.field("master_sync_in_progress") == Some("1")
     }
 
     pub(crate) fn is_paused(&self) -> bool {

@@ -43,6 +43,15 @@ pub(crate) fn rollout_status(set: &Supervisor, limit_s: u64) -> String {
     )
 }
 
+/// The start of a command for the server in a pod, in one line.
+pub(crate) fn cli(set: &Supervisor, pod: &str) -> String {
+    cli_words(set, &["exec"], quoted(pod)).join(" ")
+}
+
+pub(crate) fn copy_data(set: &Supervisor, pod: &str) -> String {
+    words(set, &["cp", &format!("{pod}:DATA_FOLDER"), "SAFE_FOLDER"]).join(" ")
+}
+
 pub(crate) fn rollout_restart(set: &Supervisor) -> String {
     command(set, &["rollout", "restart", &object(set)])
 }
@@ -158,8 +167,15 @@ pub(crate) fn field_of_pod(set: &Supervisor, pod: &str, field: &str) -> String {
 
 /// Runs `redis-cli` in `$pod`, with the arguments of a function. `verb` is `exec` with its options.
 fn exec(set: &Supervisor, verb: &[&str]) -> String {
+    let mut all = cli_words(set, verb, "\"$pod\"".to_owned());
+    all.push("\"$@\"".to_owned());
+    folded(all, COLUMNS - 2).join("\n")
+}
+
+/// `pod` is a word for the shell.
+fn cli_words(set: &Supervisor, verb: &[&str], pod: String) -> Vec<String> {
     let mut all = words(set, verb);
-    all.push("\"$pod\"".to_owned());
+    all.push(pod);
     let container = set.names.container.iter();
     all.extend(container.map(|it| format!("-c {}", quoted(it))));
     all.push("--".to_owned());
@@ -171,8 +187,7 @@ fn exec(set: &Supervisor, verb: &[&str]) -> String {
         }
         None => all.push(cli),
     }
-    all.push("\"$@\"".to_owned());
-    folded(all, COLUMNS - 2).join("\n")
+    all
 }
 
 /// Defines `NAME POD ARGUMENTS...` as a short form of [`exec`].

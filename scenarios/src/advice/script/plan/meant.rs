@@ -150,7 +150,7 @@ fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
         | Act::Sleep { .. }
         | Act::EndMove { .. }
         | Act::Forget { .. }
-        | Act::ByHand(Work::Keep { .. } | Work::Save { .. })
+        | Act::ByHand(Work::Keep { .. } | Work::Chores { .. } | Work::Stop { .. })
         | Act::Pod(PodAct::RollAgain | PodAct::Budget { .. } | PodAct::CopySet { .. }) => {
             return None;
         }

@@ -1,15 +1,16 @@
 say() { printf '%s\n' "$*" | fold -s -w 80; }
 refuse() { say "STOPPED. $1" >&2; exit 2; }
-needs() { [ -n "$2" ] || refuse "Export $1: $3."; }
+needs() { [ -n "$2" ] || missing=$(printf '%s\n  %s' "$missing" "$1: $3"); }
 
 prepare() {
   set -fu
-  reply=${PATIENCE:-20} final=''
+  reply=${PATIENCE:-20} final='' missing=''
   found '^[1-9][0-9]*$' || refuse 'PATIENCE must be a number of seconds.'
   call_seconds=$((reply < 20 ? reply : 20))
   seconds=$call_seconds
   timeout=$(command -v timeout || command -v gtimeout || echo by_perl)
   variables
+  [ -z "$missing" ] || refuse "Export these variables first:$missing"
 }
 
 # No program runs for longer than $seconds, even if a node hangs.

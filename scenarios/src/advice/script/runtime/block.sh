@@ -5,7 +5,7 @@ note_end() { :; }
 has_result() { false; }
 # An empty line at the end of the paste must not count.
 confirm() {
-  by_hand "$* Then type yes."
+  by_hand "$@" 'Then type yes.'
   reply='a confirmation needs a terminal'
   while read -r typed </dev/tty; do [ "$typed" != yes ] || return 0; done
   return 1

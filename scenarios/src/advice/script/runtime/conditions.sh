@@ -5,7 +5,7 @@ on() { node=$1; shift; "$@"; }
 # expect ANSWER TRUE: each answer has the first pattern.
 expect() { found "$1" || return 2; found "$2"; }
 # False, and a wait must not change that: a copy that is overwritten meanwhile
-# would pass the next count.
+# would pass the next count. It takes whole sentences.
 refute() { reply=$* final=yes; return 1; }
 
 # A node that loads calls itself a master, and has only some of its keys.
@@ -23,7 +23,7 @@ has_id() {
   ask CLUSTER MYID
   only '^[0-9a-f]{40}$'
   found '^[0-9a-f]{40}$' || return 2
-  [ "$reply" = "$1" ] || refute "another node, with the id $reply"
+  [ "$reply" = "$1" ] || refute "Another node answers at $node. Its id is $reply."
 }
 has() { info || return; only "^${1%%:*}:"; only '^role:'; found "^$1\$"; }
 is_master() { has role:master; }
@@ -70,9 +70,10 @@ knows() {
   id_of "$1" && table || return
   found "^$id" || { reply='no such node'; return 1; }
 }
+# The conditions about the old id of a node take its name after that id.
 forgot() {
   reply=$1
-  found '^[0-9a-f]{40}$' || refute "$1 is no node id" || return
+  found '^[0-9a-f]{40}$' || refute "$1 is no node id." || return
   table || return
   only "^$1"
   ! found "^$1"
@@ -85,11 +86,11 @@ lost_contact() {
   only "^$1"
   ! found "^$1" || found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' ||
     found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' ||
-    refute "the node $1 has returned"
+    refute "$2 has returned."
 }
 sees_down() {
-  lost_contact "$1" || return
-  ! found noaddr || refute "another node has the address of $1"
+  lost_contact "$@" || return
+  ! found noaddr || refute "Another node has the address of $2."
 }
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
 # Sets $reply to the lines of the nodes that own a slot.
@@ -123,7 +124,8 @@ position_is() {
   info || return
   stream=$(field master_replid) offset=$(field master_repl_offset)
   [ "$stream" = "$2" ] && test "$offset" "$1" "$3" && return
-  refute "another copy than redrill saw: offset $offset of $stream"
+  refute "$node has another copy than redrill saw: offset $offset of the" \
+    "replication id $stream."
 }
 has_position() { position_is -ge "$@"; }
 is_not_beyond() { position_is -le "$@"; }
@@ -135,12 +137,12 @@ read_copy() {
 }
 # The counts are not read at the same moment, so a tenth may be missing.
 are_enough() {
-  reply="only $keys keys there, but $own_keys here"
+  reply="$node has only $keys keys, and $own_node has $own_keys"
   [ $((keys * 10)) -ge $((own_keys * 9)) ]
 }
 compare_with() {
   read_copy || return
-  own_keys=$keys own_stream=$stream
+  own_keys=$keys own_stream=$stream own_node=$node
   on "$1" read_copy && are_enough
 }
 # A master that has restarted has another replication id than its replicas,
@@ -155,76 +157,4 @@ keys_are_on() {
   [ $? = 1 ] || return 2
   [ "${ACCEPT_LOSS-}" = yes ] || refute "$reply. A sync deletes them." \
     'If they may be lost, set ACCEPT_LOSS=yes.'
-}
-
-# tally QUESTIONS: sets $keys to the sum of the counts, and $first to the first
-# one. Each count takes a round trip, so this gets more time.
-tally() {
-  asked=$(printf '%s\n' "$1" | grep -Ec 'COUNTKEYS|DBSIZE')
-  seconds=$((call_seconds * 15))
-  reply=$(printf '%s\n' "$1" | cli "$node" 2>/dev/null | tr -d '\r' |
-    awk -v asked="$asked" '
-      /^[0-9]+$/ { if (got++ == 0) first = $1; sum += $1; next }
-      /^(OK|QUEUED)$/ { next }
-      error == "" { error = $0 }
-      END {
-        if (error == "" && got && got == asked) printf "%.0f %.0f\n", sum, first
-        else print error
-      }')
-  seconds=$call_seconds
-  found '^[0-9]+ [0-9]+$' || return 2
-  keys=${reply% *} first=${reply#* }
-  info
-}
-# each_slot PREFIX RANGES: a line for each slot.
-each_slot() {
-  awk 'BEGIN { for (i = 2; i < ARGC; i++) {
-    last = split(ARGV[i], range, "-")
-    for (n = range[1] + 0; n <= range[last] + 0; n++) print ARGV[1], n } }' "$@"
-}
-questions() { each_slot 'CLUSTER COUNTKEYSINSLOT' "$@"; }
-# count_keys SLOTS. Valkey 9 counts only in the selected database.
-count_keys() {
-  info || return
-  others=$(printf '%s\n' "$reply" | sed -n 's/^db\([1-9][0-9]*\):.*/\1/p')
-  tally "$(questions "$@"
-    for other in $others; do echo "SELECT $other"; questions "$@"; done)"
-}
-# Redis 8.8 counts no key in a slot that the node does not own, but DBSIZE has
-# them. Clients cannot write within the transaction.
-count_hidden_keys() {
-  tally "$(echo MULTI; echo DBSIZE; questions 0-16383; echo EXEC)" || return
-  keys=$((first - (keys - first)))
-}
-is_filled() { [ "$keys" -gt 0 ] || [ "${ACCEPT_EMPTY-}" = yes ]; }
-lacks_keys() {
-  refute "$node has no key in slots $*. If a node that is down or" \
-    'forgotten has them, bring that back. If these slots are empty, set' \
-    'ACCEPT_EMPTY=yes.'
-}
-has_keys() { count_keys "$@" || return; is_filled || lacks_keys "$@"; }
-may_have_keys() {
-  count_keys "$@" && { is_filled || count_hidden_keys; } || return
-  is_filled || lacks_keys "$@"
-}
-# has_keys_for REPLICA SLOTS
-has_keys_for() {
-  replica=$1; shift
-  count_keys "$@" || return
-  is_filled || refute "$node has no key. The files of $replica may have" \
-    'the last copy, and its start would overwrite them. Copy them first.' \
-    'Then, or if the shard is empty, set ACCEPT_EMPTY=yes.'
-}
-has_no_keys() {
-  count_keys "$@" && { [ "$keys" -gt 0 ] || count_hidden_keys; } || return
-  [ "$keys" = 0 ] || refute "$node has $keys keys that may be in these" \
-    'slots. The next command could delete them.'
-}
-# has_no_more_keys_than NODE SLOTS
-has_no_more_keys_than() {
-  holder=$1; shift
-  count_keys "$@" || return
-  own_keys=$keys
-  on "$holder" count_keys "$@" || return
-  are_enough || refute "$reply. The next command could delete keys."
 }

@@ -50,3 +50,10 @@ may() {
     expect '^OK|no permissions' '^OK'
   fi
 }
+
+says_is_master_or_in_sync() { echo "$node is a master, or in sync with one"; }
+says_has_config_file() { echo "$node has a config file"; }
+says_has_own_files() { echo "the nodes on the host of $node share no config file"; }
+says_takes_password() { echo "$node accepts the password in PASSWORD_1"; }
+says_can_log_in_as() { echo "$node could log in to its replica $1"; }
+says_may() { echo "your user may send $1 ${2-} to $node"; }

@@ -15,6 +15,8 @@ macro_rules! after_shared {
         concat!(
             include_str!("ask.sh"), "\n",
             include_str!("conditions.sh"), "\n",
+            include_str!("counts.sh"), "\n",
+            include_str!("claims.sh"), "\n",
             include_str!("steps.sh"),
             $("\n", include_str!($file)),+
         )
@@ -59,9 +61,13 @@ pub(super) fn called_by(lines: &str) -> String {
     let mut unread = vec![lines];
     while let Some(text) = unread.pop() {
         let words = possible_calls(text);
-        for Definition { name, text } in &all {
-            if words.contains(*name) && called.insert(*name) {
-                unread.push(text);
+        for Definition { name, text: body } in &all {
+            // `says` finds the words for a condition by its name.
+            let is_claim = name
+                .strip_prefix("says_")
+                .is_some_and(|condition| text == lines && words.contains(condition));
+            if (is_claim || words.contains(*name)) && called.insert(*name) {
+                unread.push(body);
             }
         }
     }

@@ -34,9 +34,9 @@ resume() {
 }
 
 confirm() {
-  [ "$confirmed" != "$begun" ] || return 0
-  by_hand "$* Then go on with:"
-  echo "  sh $0 --done $begun"
+  [ "$confirmed" != "$begun" ] || { say '  You have confirmed it.'; return; }
+  by_hand "$@"
+  echo "  When that is done, go on with: sh $0 --done $begun"
   exit 3
 }
 

@@ -13,14 +13,15 @@ is_due() {
   return 1
 }
 
-passes() { checked=$((checked + 1)); say "  true: $1"; }
+# passes NODE CONDITION
+passes() { checked=$((checked + 1)); say "  true: $(claim "$1" "$2")."; }
 fails() { failures=$(printf '%s\n  %s' "$failures" "$1"); }
 
 # same_node LAST NODE SECONDS CONDITION: true until the step after LAST begins.
 same_node() {
   [ "$begun" -le "$1" ] || return 0
   if holds "$2" "$4"; then
-    [ "$mode" != --check ] || passes "$2: $4"
+    [ "$mode" != --check ] || passes "$2" "$4"
   elif [ "$mode" = --check ]; then
     fails "$problem"
   else
@@ -37,17 +38,18 @@ preview() {
   if [ "$2" -gt "$finished" ]; then
     [ "${open##* }" = "$1" ] || open="${open:+$open, }$1"
   elif holds "$3" "$4"; then
-    passes "step $1, $3: $4"
+    passes "$3" "$4"
   elif obstacle=$problem; [ -n "${5-}" ] && holds "$3" "$5"; then
-    passes "step $1 is not needed, $3: $5"
+    passes "$3" "$5"
+    say "  So step $1 is not needed."
   else
-    fails "step $1, $obstacle"
+    fails "Step $1: $obstacle"
   fi
 }
 will_ask() {
   is_due "$1" || return 0
   asking=$1; shift
-  say "  step $asking will ask you to confirm: $*"
+  tell "  step $asking will ask you to confirm:" "$@"
 }
 
 end_check() {
@@ -80,7 +82,9 @@ begin() {
 # Without its progress, another start checks everything again.
 finish() {
   rm -f "$progress"
-  say 'All steps are done. Check the result: redrill incident HOST:PORT'
+  say 'All steps are done.'
+  afterwards
+  say 'Then check the result: redrill incident HOST:PORT'
 }
 
 stop() {

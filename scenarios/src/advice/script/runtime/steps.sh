@@ -28,7 +28,37 @@ fix_slots() {
   reply=$(printf '%s\n' "$reply" | tail -n 5)
   return 1
 }
-by_hand() { say "  YOUR TURN: $*"; }
+# tell WORDS...: a word after --type is a command, which stays in one line.
+tell() {
+  text=''
+  while [ $# -gt 0 ]; do
+    if [ "$1" = --type ]; then
+      [ -z "$text" ] || say "$text"
+      printf '    $ %s\n' "$2"
+      text=''
+      shift
+    else
+      text=${text:+$text }$1
+    fi
+    shift
+  done
+  [ -z "$text" ] || say "$text"
+}
+by_hand() { tell '  YOUR TURN:' "$@"; }
+remind() { tell "$@"; }
+then_do() { tell 'Next:' "$@"; }
+# compare_keys [COUNT]. Keys that have expired or were evicted are not missing.
+compare_keys() {
+  seconds=$call_seconds
+  read_copy || return
+  removed=$(printf '%s\n' "$reply" | awk -F: '
+    /^(expired_keys|evicted_keys|rdb_last_load_keys_expired):/ { sum += $2 }
+    END { printf "%.0f\n", sum }')
+  say "  $node has $keys keys. The table of copies had ${1:-no count for it}."
+  reply="It has lost keys. Start no other node of its shard, and keep what you\
+ have saved. The table of copies had ${1-}, and it has $keys."
+  [ $(((keys + removed) * 10)) -ge $((${1:-0} * 9)) ]
+}
 pause() { ! within "$1" false; }
 # A patch makes the next upgrade of Helm fail, and an operator undoes it.
 is_owned() {
@@ -42,15 +72,16 @@ is_owned() {
 
 # holds NODE 'CONDITION, CONDITION': sets $problem unless all are true.
 holds() {
-  rest=${2:+$2,}
+  rest=${2:+$2,} final=''
   while [ -n "$rest" ]; do
     node=$1 condition=${rest%%,*} rest=${rest#*,}
     $condition </dev/null && continue
-    outcome=$? condition=${condition# }
+    outcome=$? expected=$(claim "$1" "$condition")
     reply=$(printf '%s\n' "${reply:-no reply in $seconds s}" | head -n 1)
-    problem="$1: expected '$condition', found: $reply"
+    problem="Expected that $expected, but found: $reply"
+    [ -z "$final" ] || problem=$reply
     [ "$outcome" = 1 ] ||
-      problem="$1: cannot tell '$condition'. $node does not answer: $reply"
+      problem="Cannot tell whether $expected. $node does not answer: $reply"
     return "$outcome"
   done
 }
@@ -78,11 +109,19 @@ is_needed() {
 }
 announce() {
   case ${1-} in
-    'by_hand' | 'confirm') what='' ;;
-    '') what=" wait for ${after:-$before}" ;;
-    *) what=$(printf ' %.200s' "$*") ;;
+    'by_hand' | 'confirm' | 'remind') what='' ;;
+    '') what=" Checking that $(claim "$target" "${after:-$before}")." ;;
+    'send' | 'try') shift; what=" Sending $(shown "$@") to $target." ;;
+    'send_password') what=" Giving $target the password." ;;
+    'fix_slots') what=" Running redis-cli --cluster fix on $target." ;;
+    'compare_keys') what=" Counting the keys of $target." ;;
+    'pause') what=" Waiting for $2 s." ;;
+    *) what=" Running kubectl for $target." ;;
   esac
-  say "Step $label of $steps, $target:$what"
+  say "Step $label of $steps:$what"
+}
+shown() {
+  printf '%.200s\n' "$*" | sed -E 's/ (id|address):([^ ]*)/ <\1 of \2>/g'
 }
 
 # step NUMBER NODE SECONDS [--if CONDITIONS]... [--until CONDITIONS]... [ACTION]

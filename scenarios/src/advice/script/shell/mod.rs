@@ -3,12 +3,13 @@
 //! A line has only what is known of the real cluster. For the rest it has a variable that must be set, so a line that is
 //! pasted as it is does nothing rather than something wrong.
 
+mod chores;
 mod client;
 mod of_layout;
 mod outline;
 pub(crate) mod parts;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_reports::advice::Instructions;
 use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
@@ -20,6 +21,7 @@ use redrill_sim::scenario::{Scenario, StepAction, passwords};
 use super::kubectl;
 use crate::advice::change::Change;
 use crate::drill::operations::Operations;
+use crate::drill::operations::Reached;
 
 pub(crate) use parts::Variable;
 
@@ -53,6 +55,8 @@ pub(crate) struct Shell<'a> {
     pub(crate) lack_port: BTreeSet<String>,
     /// Nodes that have another id than at the start.
     pub(crate) have_new_id: BTreeSet<String>,
+    /// Nodes that have answered at another address than the one in the scenario.
+    pub(super) reached: BTreeMap<String, Reached>,
     /// For the steps and messages of a script.
     pub(super) real_names: RealNames,
 }
@@ -82,6 +86,7 @@ impl<'a> Shell<'a> {
             lack_address: BTreeSet::new(),
             lack_port: BTreeSet::new(),
             have_new_id: BTreeSet::new(),
+            reached: BTreeMap::new(),
             real_names: RealNames::default(),
         }
     }
@@ -96,10 +101,11 @@ impl<'a> Shell<'a> {
         change: &Change,
         notes: impl IntoIterator<Item = Sentence>,
     ) -> Instructions {
-        let all = change.cautions.iter().chain(&change.remarks).cloned();
+        let cautions = [change.precautions(), change.cautions.clone()].concat();
+        let all = cautions.iter().chain(&change.remarks).cloned();
         let mut advice = Instructions {
             notes: all.chain(notes).collect(),
-            cautions: change.cautions.clone(),
+            cautions,
             ..Instructions::new(&change.title)
         };
         if let Err(error) = self.add_commands(change, &mut advice) {
@@ -226,12 +232,20 @@ impl<'a> Shell<'a> {
             return kubectl::field_of_pod(set, &pod, ".status.podIP");
         }
         let spec = &self.scenario.cluster.nodes[node];
+        if let Some(ip) = self.new_ip(&spec.name) {
+            return ip.to_string();
+        }
         match self.lack_address.contains(&spec.name) {
             true => required(&variable("IP", &spec.name)),
             false => spec
                 .ip
                 .map_or_else(|| "127.0.0.1".to_owned(), |ip| ip.to_string()),
         }
+    }
+
+    /// For a node that has moved.
+    fn new_ip(&self, name: &str) -> Option<std::net::IpAddr> {
+        self.reached.get(name)?.new_ip
     }
 
     /// The client port, as a word for the shell.
@@ -248,8 +262,17 @@ impl<'a> Shell<'a> {
         name.map_or_else(|| self.ip(node), quoted)
     }
 
+    /// The host and the port at which we reach a node. The other nodes may use different ones.
+    fn contact(&self, node: usize) -> (String, String) {
+        match self.reached.get(&self.scenario.cluster.nodes[node].name) {
+            Some(reached) => (quoted(&reached.host), reached.port.to_string()),
+            None => (self.host(node), self.port(node)),
+        }
+    }
+
     fn address(&self, node: usize) -> String {
-        format!("{}:{}", self.host(node), self.port(node))
+        let (host, port) = self.contact(node);
+        format!("{host}:{port}")
     }
 
     /// The start of a command for a node.
@@ -257,12 +280,8 @@ impl<'a> Shell<'a> {
         if let Some((set, pod)) = self.pod(node) {
             return format!("{} {}", self.function(POD_CLI, set), quoted(&pod));
         }
-        format!(
-            "{} -h {} -p {}",
-            self.program(),
-            self.host(node),
-            self.port(node)
-        )
+        let (host, port) = self.contact(node);
+        format!("{} -h {host} -p {port}", self.program())
     }
 
     pub(crate) fn id(&self, node: usize) -> Option<redrill_node::NodeId> {

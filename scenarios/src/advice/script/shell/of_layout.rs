@@ -18,6 +18,7 @@ impl Layout {
             names(self.all(|it| self.troubles[it].lacks_address || is_replaced(it)));
         shell.lack_port = names(self.all(|it| self.lacks_port(it)));
         shell.have_new_id = names(self.all(is_replaced));
+        shell.reached.clone_from(&self.reached);
         shell.real_names.clone_from(&self.real_names);
         shell
     }

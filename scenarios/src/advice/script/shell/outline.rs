@@ -42,7 +42,11 @@ fn command(step: &Step) -> Option<Sentence> {
             Some(Sentence::join(shown, " "))
         }
         Action::Import { .. } => Some("redis-cli --cluster fix".into()),
-        Action::None | Action::Sleep { .. } | Action::Pod(_) | Action::ByHand(_) => None,
+        Action::None
+        | Action::Sleep { .. }
+        | Action::CompareKeys { .. }
+        | Action::Pod(_)
+        | Action::ByHand(_) => None,
     }
 }
 

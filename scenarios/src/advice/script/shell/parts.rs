@@ -98,7 +98,8 @@ impl Shell<'_> {
 
     /// Empty if we know how to reach the node.
     pub(crate) fn address_variables(&self, name: &str) -> Result<Vec<Variable>, UnknownNode> {
-        let lacks_ip = self.pod(self.index(name)?).is_none() && self.lack_address.contains(name);
+        let is_known = self.pod(self.index(name)?).is_some() || self.new_ip(name).is_some();
+        let lacks_ip = !is_known && self.lack_address.contains(name);
         let ip = lacks_ip.then(|| Variable {
             name: variable("IP", name),
             meaning: sentence!("the IP address of {}", Sentence::node(name)),
@@ -112,10 +113,13 @@ impl Shell<'_> {
 
     pub(crate) fn variables(&self, steps: &[Step]) -> Result<IndexSet<Variable>, UnknownNode> {
         let mut needed = IndexSet::new();
+        let words: Vec<Word> = steps.iter().flat_map(Step::words).collect();
         for name in steps.iter().flat_map(Step::nodes) {
-            needed.extend(self.address_variables(&name)?);
+            if !self.reached.contains_key(&name) || words.contains(&Word::Address(name.clone())) {
+                needed.extend(self.address_variables(&name)?);
+            }
         }
-        for word in steps.iter().flat_map(Step::words) {
+        for word in words {
             needed.extend(match word {
                 Word::Config => (self.operations.config_command == ConfigCommand::Renamed)
                     .then(Variable::config_command),
@@ -156,7 +160,7 @@ impl Shell<'_> {
                 }
             }
             (Action::ByHand(work), _) => OtherWork {
-                sentence: Some(work.sentence(name, self.scenario.cluster.nodes[node].port)),
+                sentence: work.sentence(name, self.scenario.cluster.nodes[node].port),
                 ..OtherWork::default()
             },
             (
@@ -164,6 +168,7 @@ impl Shell<'_> {
                 | Action::Send(_)
                 | Action::Try(_)
                 | Action::Sleep { .. }
+                | Action::CompareKeys { .. }
                 | Action::Import { .. },
                 _,
             ) => OtherWork::default(),

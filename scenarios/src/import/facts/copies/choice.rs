@@ -1,15 +1,20 @@
 //! Chooses the copy that contains all others, or says why there is none.
 
 use super::order::{Contains, contains};
-use super::{Content, Hindrance, Shard, ShardCopy};
+use super::{Content, Shard, ShardCopy};
+
+/// A master sends its replicas a `PING` of this size every ten seconds.
+const PING_BYTES: u64 = 14;
 
 #[derive(Clone, Debug)]
 pub(crate) enum Choice {
-    Keep(Kept),
+    Keep(Box<Kept>),
     /// The copies of these nodes could decide.
     Look(Vec<ShardCopy>),
     /// Each of the two may have writes that the other lacks.
     Diverged([usize; 2]),
+    /// The hints disagree about these two.
+    Disputed([usize; 2]),
     /// All that can be seen does not say which is newer.
     Unordered,
 }
@@ -26,7 +31,7 @@ impl Shard {
     pub(crate) fn choice(&self) -> Choice {
         let usable = || self.copies.iter().filter(|copy| copy.can_serve());
         if let Some(named) = usable().find(|copy| Some(copy.node) == self.named) {
-            return Choice::Keep(self.keeping(Some(named)));
+            return self.keep(Some(named));
         }
         let has_all = |own: &&ShardCopy| {
             let mut answers = usable().map(|other| contains(own, other));
@@ -38,36 +43,58 @@ impl Shard {
             let is_ready = copy.runs() && at_risk == 0;
             (at_risk, !is_ready, !copy.is_master(), !copy.runs())
         });
-        if best.is_some() || usable().next().is_none() {
-            Choice::Keep(self.keeping(best))
-        } else {
-            self.obstacle()
+        match best {
+            _ if self.has_restarted => self.beside_running_master(best),
+            None if usable().next().is_some() => self.obstacle(),
+            Some(_) | None => self.keep(best),
         }
+    }
+
+    /// To stop a master is an outage. So it keeps its slots unless we have seen a better copy.
+    fn beside_running_master(&self, best: Option<&ShardCopy>) -> Choice {
+        let master = &self.copies[0];
+        if let Some(best) = best.filter(|best| {
+            best.is_master() || best.seen().is_some() && !has_only_more_pings(best, master)
+        }) {
+            return self.keep(Some(best));
+        }
+        match self.obstacle() {
+            look @ Choice::Look(_) => look,
+            Choice::Keep(_) | Choice::Diverged(_) | Choice::Disputed(_) | Choice::Unordered => {
+                self.keep(Some(master))
+            }
+        }
+    }
+
+    pub(crate) fn replaces_running_master(&self) -> bool {
+        let heir = self.kept().and_then(|kept| kept.copy);
+        self.has_restarted && heir.is_some_and(|copy| !copy.is_master())
     }
 
     /// `None` while the choice is open.
     pub(crate) fn kept(&self) -> Option<Kept> {
         match self.choice() {
-            Choice::Keep(kept) => Some(kept),
-            Choice::Look(_) | Choice::Diverged(_) | Choice::Unordered => None,
+            Choice::Keep(kept) => Some(*kept),
+            Choice::Look(_) | Choice::Diverged(_) | Choice::Disputed(_) | Choice::Unordered => None,
         }
     }
 
-    /// As if these nodes could not start.
-    pub(crate) fn without(&self, nodes: &[usize]) -> Self {
-        let mut shard = self.clone();
-        for copy in &mut shard.copies {
-            if nodes.contains(&copy.node) {
-                copy.content = Content::Unusable(Hindrance::Assumed);
-            }
-        }
-        shard
+    /// Also if all its nodes are gone.
+    pub(crate) fn has_no_key(&self) -> bool {
+        let mut copies = self.copies.iter();
+        copies.all(|copy| copy.is_empty() || copy.content == Content::Gone)
     }
 
-    fn keeping(&self, kept: Option<&ShardCopy>) -> Kept {
+    fn keep(&self, copy: Option<&ShardCopy>) -> Choice {
+        Choice::Keep(Box::new(self.keeping(copy)))
+    }
+
+    pub(crate) fn keeping(&self, kept: Option<&ShardCopy>) -> Kept {
         let is_safe = |other: &ShardCopy| {
-            other.content == Content::Gone
-                || kept.is_some_and(|kept| contains(kept, other) == Contains::Proved)
+            let may_grow =
+                self.is_served && other.is_master() && kept.is_some_and(|kept| !kept.is_master());
+            let is_contained = kept.is_some_and(|kept| contains(kept, other) == Contains::Proved);
+            other.content == Content::Gone || is_contained && (other.is_empty() || !may_grow)
         };
         let at_risk = self.copies.iter().filter(|other| !is_safe(other));
         Kept {
@@ -89,11 +116,25 @@ impl Shard {
         if !open.is_empty() {
             return Choice::Look(open);
         }
-        let mut pairs = copies().flat_map(|own| copies().map(move |other| (own, other)));
-        pairs
-            .find(|(own, other)| contains(own, other) == Contains::Diverged)
-            .map_or(Choice::Unordered, |(own, other)| {
-                Choice::Diverged([own.node, other.node])
-            })
+        let pair_that_is = |answer| {
+            let mut pairs = copies().flat_map(|own| copies().map(move |other| (own, other)));
+            let (own, other) = pairs.find(|(own, other)| contains(own, other) == answer)?;
+            Some([own.node, other.node])
+        };
+        let diverged = pair_that_is(Contains::Diverged).map(Choice::Diverged);
+        diverged
+            .or_else(|| pair_that_is(Contains::Disputed).map(Choice::Disputed))
+            .unwrap_or(Choice::Unordered)
     }
+}
+
+/// In an idle shard, the offset grows without any write.
+fn has_only_more_pings(own: &ShardCopy, other: &ShardCopy) -> bool {
+    let Some((ours, theirs)) = own.seen().zip(other.seen()) else {
+        return false;
+    };
+    let positions = ours.position.as_ref().zip(theirs.position.as_ref());
+    ours.keys == theirs.keys
+        && positions
+            .is_some_and(|(ours, theirs)| ours.offset.abs_diff(theirs.offset) % PING_BYTES == 0)
 }

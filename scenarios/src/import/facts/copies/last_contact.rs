@@ -1,13 +1,10 @@
-//! When the other nodes last heard of a lost master, and whether a replica was in sync until then.
-//!
-//! The end of a process closes its bus links and its replication links at once. So the link of a replica that was in sync
-//! ends between the last pong and the first ping without an answer. A link that ends later has timed out. The master may
-//! then have been cut off and have taken more writes, so we conclude nothing.
+//! What the other nodes last heard of a node that is down: when, and at which replication offset.
 
 use redrill_node::NodeId;
 
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
+use crate::import::read::merged::View;
 
 /// `INFO` counts whole seconds, and so does the time of a pong that gossip has passed on.
 const ROUNDING_MS: u64 = 2000;
@@ -16,16 +13,39 @@ const ROUNDING_MS: u64 = 2000;
 #[derive(Clone, Copy)]
 pub(super) struct LastContact {
     pub(super) answered_ms: u64,
-    silent_ms: u64,
+    /// The first ping without an answer after that. An observer that was frozen or loading sends its own much later.
+    silent_ms: Option<u64>,
+}
+
+/// Each packet of the cluster bus has the offset of its sender, but not its replication id.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Heard {
+    pub(crate) offset: u64,
+    pub(super) at_ms: u64,
 }
 
 impl LastContact {
-    pub(super) fn with(master: NodeId, known: &RealCluster) -> Option<Self> {
-        let each = known.views.iter().filter_map(|view| {
-            let line = view.line(master)?;
+    pub(super) fn with(node: NodeId, known: &RealCluster) -> Option<Self> {
+        Self::in_views(node, known, known.views.iter())
+    }
+
+    /// By all nodes but one, whose own times are in question.
+    pub(super) fn without(observer: NodeId, node: NodeId, known: &RealCluster) -> Option<Self> {
+        let views = known.views.iter();
+        let others = views.filter(|view| view.observer() != Some(observer));
+        Self::in_views(node, known, others)
+    }
+
+    fn in_views<'a>(
+        node: NodeId,
+        known: &RealCluster,
+        views: impl Iterator<Item = &'a View>,
+    ) -> Option<Self> {
+        let each = views.filter_map(|view| {
+            let line = view.line(node)?;
             let contact = Self {
                 answered_ms: line.pong_received_ms.try_into().ok()?,
-                silent_ms: line.ping_sent_ms.try_into().ok()?,
+                silent_ms: line.ping_sent_ms.try_into().ok().filter(|ms| *ms > 0),
             };
             // A node that starts sets both times of all its peers to that moment.
             let answers = view.observer().and_then(|id| known.answers.get(&id));
@@ -34,35 +54,50 @@ impl LastContact {
                 .is_some_and(|start_ms| contact.answered_ms <= start_ms + ROUNDING_MS);
             (contact.answered_ms > 0 && !is_of_start).then_some(contact)
         });
-        each.reduce(|one, other| Self {
-            answered_ms: one.answered_ms.max(other.answered_ms),
-            silent_ms: one.silent_ms.max(other.silent_ms),
+        let all: Vec<Self> = each.collect();
+        let answered_ms = all.iter().map(|contact| contact.answered_ms).max()?;
+        let pings = all.iter().filter_map(|contact| contact.silent_ms);
+        Some(Self {
+            answered_ms,
+            silent_ms: pings.filter(|ms| *ms >= answered_ms).min(),
         })
     }
 
     pub(super) fn was_silent_at(self, at_ms: u64) -> bool {
-        self.silent_ms > 0 && at_ms > self.silent_ms.saturating_add(ROUNDING_MS)
+        self.silent_ms
+            .is_some_and(|silent_ms| at_ms > silent_ms.saturating_add(ROUNDING_MS))
     }
 
+    /// The end of a process closes its bus links and its replication links at once. A link that ends later has timed out,
+    /// so the master may have been cut off and have taken more writes.
     pub(super) fn has_ended_link(self, link_end_ms: u64) -> bool {
-        let earliest_ms = self.answered_ms.saturating_sub(ROUNDING_MS);
-        (earliest_ms..=self.silent_ms.saturating_add(ROUNDING_MS)).contains(&link_end_ms)
+        let is_early = link_end_ms < self.answered_ms.saturating_sub(ROUNDING_MS);
+        self.silent_ms.is_some() && !is_early && !self.was_silent_at(link_end_ms)
     }
 }
 
-impl RealCluster {
-    /// Whether a running master has started from a snapshot, or from nothing, since this replica last answered.
-    pub(crate) fn may_have_gone_back(&self, master: NodeId, dead_replica: NodeId) -> bool {
-        let answers = self
-            .answers
-            .get(&master)
-            .filter(|answers| !answers.appends());
-        // After a restart of all nodes, none remembers its last answer.
-        let answered_ms = LastContact::with(dead_replica, self).map(|contact| contact.answered_ms);
-        answers.and_then(started_ms).is_some_and(|start_ms| {
-            answered_ms.is_none_or(|last_ms| start_ms + ROUNDING_MS > last_ms)
+impl Heard {
+    /// A node that has started since has heard nothing.
+    pub(super) fn of(node: NodeId, known: &RealCluster) -> Option<Self> {
+        let offsets = known.answers.values();
+        let offsets = offsets.filter_map(|answers| answers.heard_offset(node));
+        Some(Self {
+            offset: offsets.max()?,
+            at_ms: LastContact::with(node, known)?.answered_ms,
         })
     }
+}
+
+/// Whether a running master has started since this replica last answered. After a restart of all nodes, none remembers that.
+pub(super) fn has_started_since(
+    master: &NodeAnswers,
+    replica: NodeId,
+    known: &RealCluster,
+) -> bool {
+    let contact = LastContact::with(replica, known);
+    started_ms(master).is_some_and(|start_ms| {
+        contact.is_none_or(|contact| start_ms + ROUNDING_MS > contact.answered_ms)
+    })
 }
 
 /// `None` if the link is up, or has never been since the start of the replica.

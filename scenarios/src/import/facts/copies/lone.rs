@@ -4,9 +4,9 @@
 
 use redrill_node::SavedNode;
 
-use super::last_contact::started_ms;
-use super::seen::{continued, latest_look, position};
-use super::{Content, Holder, Place, Seen, Shard, ShardCopy};
+use super::restarted::of_started_master;
+use super::seen::{continued, position};
+use super::{Content, Holder, Place, Shard, ShardCopy};
 use crate::import::facts::ghosts;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::lone_nodes::LoneNode;
@@ -52,50 +52,19 @@ impl Imported<'_> {
         listed
     }
 
-    /// Each start draws a new replication id, so two equal copies would seem to have diverged. A node that has taken no
-    /// write therefore counts as the file that it has loaded. An append-only file has no position.
     fn lone_copy(&self, index: usize) -> ShardCopy {
         let lone = &self.known.lone[index];
         let answers = &lone.answers;
-        let loaded = continued(answers).filter(|_| !answers.appends());
-        let present = position(answers);
-        let has_not_advanced = (loaded.as_ref().zip(present.as_ref()))
-            .is_some_and(|(loaded, present)| loaded.offset == present.offset);
         let refuses_writes =
             answers.settings.stated("cluster-require-full-coverage") == Some("yes");
-        let (place, position, continues) = if lone.has_replicas() {
-            (Place::Memory, present, loaded)
-        } else if has_not_advanced || refuses_writes {
-            (Place::LoadedFiles, loaded, None)
-        } else {
-            (Place::Memory, present.filter(|_| loaded.is_some()), loaded)
-        };
-        ShardCopy {
-            node: self.nodes.len() + index,
-            holder: Holder::Other,
-            place,
-            content: Content::Seen(Seen {
-                keys: lone.keys(),
-                position,
-                continues,
-                ..self.times_of_file(lone)
-            }),
-            is_loading: answers.is_loading(),
+        let node = self.nodes.len() + index;
+        let mut copy = of_started_master(node, lone.line.id, answers, refuses_writes, self.known);
+        // Its replicas have its present history.
+        if let (true, Content::Seen(seen)) = (lone.has_replicas(), &mut copy.content) {
+            copy.place = Place::Memory;
+            seen.position = position(answers);
+            seen.continues = continued(answers).filter(|_| !answers.appends());
         }
-    }
-
-    /// A lone node is a master, and appends each key that expires. So a time after its start is no write of the shard.
-    fn times_of_file(&self, lone: &LoneNode) -> Seen {
-        let look = latest_look(self.known, lone.line.id).filter(|_| lone.answers.appends());
-        let start_ms = started_ms(&lone.answers);
-        match look.and_then(|look| look.append_only.as_ref()) {
-            Some(Ok(file)) if start_ms.is_some_and(|ms| !file.has_changed_since(ms)) => {
-                Seen::of_append_only_file(file)
-            }
-            Some(_) | None => Seen {
-                needs_files: lone.answers.appends() && look.is_none(),
-                ..Seen::default()
-            },
-        }
+        copy
     }
 }

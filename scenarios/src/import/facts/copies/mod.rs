@@ -1,22 +1,26 @@
-//! The copies of a shard whose master is lost: in the memory of the nodes that run, and in the files of the others.
+//! The copies of a shard that can differ: in the memory of the nodes that run, and in the files of the others.
 //!
 //! Starting the master or promoting a replica makes one copy overwrite all others. So a repair is the choice of a copy.
-//! `seen` says what the evidence shows of each, `order` which one contains which, and `choice` what follows from that.
+//! `seen` says what the evidence shows of each, `order` and `hints` which one contains which, and `choice` what follows.
 
 pub(crate) mod choice;
+mod hints;
 mod last_contact;
 mod lone;
 pub(super) mod order;
+mod restarted;
 pub(super) mod seen;
 #[cfg(test)]
 mod tests;
 pub(crate) mod told;
 
+use redrill_sim::judge::cluster_state::Role;
 use tiny_sort::stable::sort_by_key;
 
-use super::imported::Imported;
+use super::imported::{Imported, NamedNode};
 use super::lone_shards;
-use crate::import::read::look::Position;
+use crate::import::read::look::{AppendOnlyFile, Position};
+use last_contact::Heard;
 
 /// The indices of lone nodes follow those of the listed ones, see [`Imported::any_name`].
 #[derive(Clone, Debug)]
@@ -27,6 +31,10 @@ pub(crate) struct Shard {
     pub(crate) copies: Vec<ShardCopy>,
     /// The node whose copy the operator wants to keep.
     pub(crate) named: Option<usize>,
+    /// Its master is not lost, but has started since a replica stopped.
+    pub(crate) has_restarted: bool,
+    /// That master may take writes, so its copy can grow at any time.
+    pub(crate) is_served: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -35,6 +43,8 @@ pub(crate) struct ShardCopy {
     pub(crate) holder: Holder,
     pub(crate) place: Place,
     pub(crate) content: Content,
+    /// `None` for a node that runs.
+    pub(crate) heard: Option<Heard>,
     /// Its process runs, but has only a part of its files in memory yet.
     pub(crate) is_loading: bool,
 }
@@ -67,15 +77,8 @@ pub(crate) enum Content {
     OfOtherShard,
     /// The operator says that the node cannot start, and that its files are saved or gone.
     Gone,
-    /// The node cannot start as it is, but its files may have keys.
-    Unusable(Hindrance),
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Hindrance {
+    /// The node cannot start with its files, but these may have keys.
     Damaged,
-    /// It is the condition of an alternative repair.
-    Assumed,
 }
 
 /// Times are Unix seconds. They come from the clocks of several hosts, and are only hints.
@@ -85,15 +88,17 @@ pub(crate) struct Seen {
     pub(crate) position: Option<Position>,
     /// The end of the history that it continues under a new id, after a failover or a restart.
     pub(crate) continues: Option<Position>,
-    /// Whether it has what the master had when that ended.
-    pub(crate) is_final: bool,
+    /// It is the snapshot that the master saved at its shutdown, by its log.
+    pub(crate) is_saved_at_end: bool,
+    /// It has the offset that other nodes last heard of the master, and its link ended when they lost contact.
+    pub(crate) reaches_last_heard: bool,
     /// It has the writes of the shard up to this time.
     pub(crate) has_all_until_s: Option<u64>,
     pub(crate) has_none_after_s: Option<u64>,
     /// That of its master, if its file has changed later. A file of the master that reaches this time is complete.
     pub(crate) last_pong_s: Option<u64>,
-    /// When its append-only file began without any key.
-    pub(crate) began_empty_s: Option<u64>,
+    /// The append-only file that these times are from.
+    pub(crate) appended: Option<AppendOnlyFile>,
     /// The other file beside it may have more: a much later snapshot, or an unreadable append-only file.
     pub(crate) has_other_file: bool,
     /// The look could not read its file. A server may still load it, because the program for the look can be older.
@@ -125,8 +130,17 @@ impl ShardCopy {
             || self.seen().is_some_and(|seen| seen.keys == Some(0))
     }
 
+    /// With which value the node loads this copy, if the look has shown that.
+    pub(crate) const fn needs_appendonly(&self) -> Option<bool> {
+        match self.place {
+            Place::Snapshot => Some(false),
+            Place::AppendOnlyFile => Some(true),
+            Place::Memory | Place::LoadedFiles | Place::Files => None,
+        }
+    }
+
     pub(crate) const fn can_serve(&self) -> bool {
-        !matches!(self.content, Content::Gone | Content::Unusable(_))
+        !matches!(self.content, Content::Gone | Content::Damaged)
     }
 }
 
@@ -138,8 +152,63 @@ impl Shard {
 }
 
 impl Imported<'_> {
+    /// The shards whose copies can differ: those without a master, and then those whose master has restarted.
+    pub(crate) fn shards_at_stake(&self) -> &[Shard] {
+        self.shards_at_stake.get_or_init(|| {
+            let owners = self.state.owners();
+            let restarted = owners.filter_map(|master| self.shard_of_restarted(master));
+            self.find_lost_shards()
+                .into_iter()
+                .chain(restarted)
+                .collect()
+        })
+    }
+
     pub(crate) fn lost_shards(&self) -> &[Shard] {
-        self.lost_shards.get_or_init(|| self.find_lost_shards())
+        let all = self.shards_at_stake();
+        &all[..all.partition_point(|shard| !shard.has_restarted)]
+    }
+
+    /// The dead nodes whose shard no list shows. Each may have a copy of any.
+    pub(crate) fn unplaced(&self) -> impl Iterator<Item = usize> {
+        (0..self.nodes.len()).filter(|node| {
+            let named = &self.nodes[*node];
+            let head = named
+                .node
+                .replica_of
+                .and_then(|id| self.nodes.iter().position(|other| other.node.id == id));
+            let lacks_shard =
+                named.lacks_shard || self.state.members[head.unwrap_or(*node)].role == Role::Idle;
+            named.is_lost && lacks_shard && !self.known.told.is_gone(named.node.id)
+        })
+    }
+
+    /// The running replicas that have migrated to a master which runs, and still have the keys of another one.
+    pub(crate) fn of_foreign_history(&self) -> impl Iterator<Item = usize> {
+        let is_foreign = |named: &NamedNode| {
+            let own = self.known.answers.get(&named.node.id)?;
+            let master = self.known.answers.get(&named.node.replica_of?)?;
+            let id = own.field("master_replid")?;
+            let is_known = ["master_replid", "master_replid2"]
+                .iter()
+                .any(|name| master.field(name) == Some(id));
+            Some(!is_known && own.loaded_keys()? > 0)
+        };
+        (0..self.nodes.len()).filter(move |node| is_foreign(&self.nodes[*node]) == Some(true))
+    }
+
+    /// Those whose files must be seen before the keys of a shard are given up.
+    pub(crate) fn may_have_last_copy(&self) -> Vec<usize> {
+        let gives_up = self.lost_shards().iter().any(Shard::has_no_key);
+        let unseen = self.unplaced().filter(|node| {
+            let named = &self.nodes[*node];
+            !named.lacks_id && seen::latest_look(self.known, named.node.id).is_none()
+        });
+        unseen.filter(|_| gives_up).collect()
+    }
+
+    pub(crate) fn restarted_shards(&self) -> &[Shard] {
+        &self.shards_at_stake()[self.lost_shards().len()..]
     }
 
     fn find_lost_shards(&self) -> Vec<Shard> {
@@ -169,6 +238,8 @@ impl Imported<'_> {
             master,
             named: nodes.find(|node| self.known.told.keeps(self.any_line(*node).id)),
             copies,
+            has_restarted: false,
+            is_served: false,
         }
     }
 }

@@ -3,8 +3,8 @@
 use redrill_node::{NodeFlags, NodeId};
 use redrill_sim::judge::cluster_state::Process;
 
-use super::last_contact::{LastContact, link_end_ms, started_ms};
-use super::{Content, Hindrance, Holder, Place, Seen, ShardCopy};
+use super::last_contact::{Heard, LastContact, link_end_ms, started_ms};
+use super::{Content, Holder, Place, Seen, ShardCopy};
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_known_to_run, is_loading};
@@ -24,23 +24,34 @@ const MUCH_LATER_S: u64 = 60;
 struct Evidence<'a> {
     imported: &'a Imported<'a>,
     id: NodeId,
+    master: NodeId,
     is_master: bool,
-    /// With the master of its shard.
+    /// With the master of its shard, or with the node itself if that master runs. A replica may have been frozen or loading,
+    /// so only what the other nodes say counts.
     contact: Option<LastContact>,
 }
 
 pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> ShardCopy {
     let (known, named) = (imported.known, &imported.nodes[node]);
+    let of_master = &imported.nodes[master];
+    let ended = if of_master.is_lost { of_master } else { named };
     let evidence = Evidence {
         imported,
         id: id_in_files(named, known),
+        master: of_master.node.id,
         is_master: node == master,
-        contact: LastContact::with(imported.nodes[master].node.id, known),
+        contact: LastContact::without(named.node.id, ended.node.id, known),
     };
     let process = imported.state.members[node].process;
     let runs = matches!(process, Ok(Process::Runs | Process::Hangs));
     let is_loading = is_loading(named, known);
-    let (place, content) = if is_loading {
+    let is_syncing = known
+        .answers
+        .get(&named.node.id)
+        .is_some_and(NodeAnswers::is_loading_sync);
+    let (place, content) = if is_syncing {
+        (Place::Memory, Content::NotSeen)
+    } else if is_loading {
         evidence.in_files()
     } else if runs || is_known_to_run(named, known) {
         (Place::Memory, evidence.in_memory())
@@ -61,7 +72,8 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
         holder,
         place,
         content,
-        is_loading,
+        heard: Heard::of(named.node.id, known).filter(|_| place != Place::Memory),
+        is_loading: is_loading || is_syncing,
     }
 }
 
@@ -118,15 +130,13 @@ impl Evidence<'_> {
         let has_file = answers.appends();
         let has_restarted = answers.field("master_link_down_since_seconds") == Some("-1");
         let end_ms = link_end_ms(answers);
-        let is_final = end_ms
-            .zip(self.contact)
-            .is_some_and(|(end_ms, contact)| contact.has_ended_link(end_ms));
+        let reaches_last_heard = self.reaches_last_heard(answers) == Some(true);
         let end_s = end_ms.map(|ms| ms / 1000);
         let file = self.look().and_then(|look| look.append_only.as_ref());
-        let times = match file.filter(|_| has_file && !is_final) {
+        let times = match file.filter(|_| has_file && !reaches_last_heard) {
             Some(Ok(file)) => self.of_appended(file, started_ms(answers).filter(|_| has_restarted)),
             Some(Err(Unreadable)) | None => Seen {
-                has_all_until_s: end_s.filter(|_| is_final),
+                has_all_until_s: end_s.filter(|_| reaches_last_heard),
                 has_none_after_s: end_s,
                 ..Seen::default()
             },
@@ -136,10 +146,16 @@ impl Evidence<'_> {
             // An append-only file has no replication id, so the node has drawn a new one.
             position: position(answers).filter(|_| !(has_file && has_restarted)),
             continues: continued(answers),
-            is_final,
-            needs_files: has_file && !is_final && self.look().is_none(),
+            reaches_last_heard,
+            needs_files: has_file && !reaches_last_heard && self.look().is_none(),
             ..times
         }
+    }
+
+    fn reaches_last_heard(&self, answers: &NodeAnswers) -> Option<bool> {
+        let heard = Heard::of(self.master, self.imported.known)?;
+        let has_offset = position(answers)?.offset >= heard.offset;
+        Some(has_offset && self.contact?.has_ended_link(link_end_ms(answers)?))
     }
 
     fn is_of_other_shard(&self, own: &Position) -> bool {
@@ -158,18 +174,24 @@ impl Evidence<'_> {
 
     fn in_files(&self) -> (Place, Content) {
         let has_logged = |fact| self.imported.known.has_logged(self.id, fact);
-        let is_final =
+        let is_saved_at_end =
             self.is_master && has_logged(Logged::SavedAtEnd) && !has_logged(Logged::StartedEmpty);
         let (place, seen) = match self.look() {
             // The files may have been repaired since, but only another start shows that.
             _ if has_logged(Logged::CannotLoad) => {
-                return (Place::Files, Content::Unusable(Hindrance::Damaged));
+                return (Place::Files, Content::Damaged);
             }
             Some(look) => self.best_file(look),
-            None if is_final => (Place::Files, Seen::default()),
+            None if is_saved_at_end => (Place::Files, Seen::default()),
             None => return (Place::Files, Content::NotSeen),
         };
-        (place, Content::Seen(Seen { is_final, ..seen }))
+        (
+            place,
+            Content::Seen(Seen {
+                is_saved_at_end,
+                ..seen
+            }),
+        )
     }
 
     /// A node loads only one kind of file, and the other one can be months old. With `appendonly yes`, a later snapshot
@@ -238,7 +260,7 @@ impl Seen {
             keys: (file.command_bytes == 0).then(|| base.map_or(0, |base| base.keys)),
             has_all_until_s: Some(file.changed_s),
             has_none_after_s: Some(file.changed_s),
-            began_empty_s: base.filter(|base| base.keys == 0).map(|base| base.saved_s),
+            appended: Some(file.clone()),
             ..Self::default()
         }
     }

@@ -20,6 +20,10 @@ const R2B: u8 = 7;
 struct Evidence {
     infos: BTreeMap<u8, String>,
     looks: String,
+    /// The offsets that m1 has last heard of.
+    heard: BTreeMap<u8, u64>,
+    /// Whether m2 runs again.
+    has_restarted: bool,
     logged: Vec<Logged>,
     /// Whether r2a is listed as a dead master without slots.
     has_former_master: bool,
@@ -69,6 +73,22 @@ impl Evidence {
         self
     }
 
+    fn heard(mut self, node: u8, offset: u64) -> Self {
+        self.heard.insert(node, offset);
+        self
+    }
+
+    /// It has run for 50 s, and no node has heard of its replicas for longer.
+    fn restarted(mut self, keys: u64, fields: &str) -> Self {
+        self.has_restarted = true;
+        let info = format!(
+            "server_time_usec:1100000000\nuptime_in_seconds:50\nloading:0\nrole:master\ncluster_enabled:1\n\
+             master_replid:{}\n{fields}\ndb0:keys={keys}\n",
+            history('f')
+        );
+        self.info(M2, info)
+    }
+
     fn logged(mut self, fact: Logged) -> Self {
         self.logged.push(fact);
         self
@@ -98,7 +118,10 @@ impl Evidence {
             flags(R2B),
             id(M2)
         );
-        let mut text = list(&[(M2, ",fail"), (R2A, flags(R2A))]) + &second;
+        let mut text = list(&[
+            (M2, if self.has_restarted { "" } else { ",fail" }),
+            (R2A, flags(R2A)),
+        ]) + &second;
         if self.has_former_master {
             text = text.replacen(
                 &format!("slave,fail {} 0 0 2", id(M2)),
@@ -118,7 +141,12 @@ impl Evidence {
             answers.set_info(info);
             (node_id(*node), answers)
         });
-        let known = cluster(&self.list()).with_answers(answers.collect());
+        let mut answers: BTreeMap<NodeId, NodeAnswers> = answers.collect();
+        for (node, offset) in &self.heard {
+            let words = ["id", &id(*node), "replication-offset", &offset.to_string()];
+            answers.entry(node_id(1)).or_default().set_shards(&words);
+        }
+        let known = cluster(&self.list()).with_answers(answers);
         let mut material = Material::default();
         material.add("files.txt", &self.looks);
         let mut known = material.sort(Some(known)).cluster;
@@ -132,8 +160,9 @@ impl Evidence {
         let known = self.read().unwrap();
         let imported = Imported::new(&known, &[]).unwrap();
         let names = |nodes: Vec<usize>| imported.names(nodes).join(" ");
-        let choice = match imported.lost_shards()[0].choice() {
-            Choice::Keep(Kept { copy, at_risk }) => {
+        let choice = match imported.shards_at_stake()[0].choice() {
+            Choice::Keep(kept) => {
+                let Kept { copy, at_risk } = *kept;
                 let kept = names(Vec::from_iter(copy.map(|copy| copy.node)));
                 format!("keep [{kept}], save [{}]", names(at_risk))
             }
@@ -144,6 +173,7 @@ impl Evidence {
                 )
             }
             Choice::Diverged(_) => "diverged".to_owned(),
+            Choice::Disputed(_) => "disputed".to_owned(),
             Choice::Unordered => "unordered".to_owned(),
         };
         assert_eq!(choice, wanted);
@@ -151,9 +181,51 @@ impl Evidence {
 }
 
 #[test]
-fn a_replica_whose_link_ended_with_its_master_needs_no_look() {
-    pair()
-        .info(R2A, replica(300, 'a', 900, 100))
+fn a_replica_with_the_last_offset_heard_of_its_master_is_kept_but_proves_nothing() {
+    let linked = || pair().info(R2A, replica(300, 'a', 900, 100));
+    linked().heard(M2, 900).gives("keep [r2a], save [m2]");
+    linked().heard(M2, 901).gives("look at m2");
+    linked().gives("look at m2");
+}
+
+#[test]
+fn a_later_append_only_file_of_the_master_outweighs_the_offset_that_was_heard() {
+    let of_master = |time_s| {
+        let linked = pair().info(R2A, replica(300, 'a', 900, 100));
+        linked.heard(M2, 900).look(M2, &appended(time_s))
+    };
+    of_master(990).gives("keep [r2a], save [m2]");
+    of_master(1010).gives("keep [m2], save [r2a]");
+}
+
+#[test]
+fn a_shorter_append_only_file_is_not_kept_whatever_its_time() {
+    let of_master = |fields: &str| pair().look(M2, fields).look(R2A, &appended(1000));
+    let cut = |time_s| appended(time_s).replace("bytes=5000", "bytes=2500");
+    of_master(&cut(1000)).gives("keep [r2a], save [m2]");
+    of_master(&cut(1005)).gives("disputed");
+    let rewritten = "base-keys=70 base-time=900 aof-time=1005 aof-bytes=10";
+    of_master(rewritten).gives("keep [m2], save [r2a]");
+}
+
+#[test]
+fn a_master_that_has_restarted_is_replaced_only_by_a_copy_that_was_seen_to_have_more() {
+    let loaded = format!("master_replid2:{}\nsecond_repl_offset:501", history('a'));
+    let master = |offset| pair().restarted(100, &format!("{loaded}\nmaster_repl_offset:{offset}"));
+    master(500).gives("look at r2a");
+    for (offset, of_replica, wanted) in [
+        (500, snapshot(100, 'a', 500), "keep [m2], save []"),
+        (500, snapshot(200, 'a', 900), "keep [r2a], save [m2]"),
+        (500, snapshot(100, 'a', 528), "keep [m2], save [r2a]"),
+        (700, snapshot(200, 'a', 900), "keep [m2], save [r2a]"),
+    ] {
+        master(offset).look(R2A, &of_replica).gives(wanted);
+    }
+    let empty = || pair().restarted(0, "");
+    empty().gives("look at r2a");
+    empty().keep("r2a").gives("keep [r2a], save []");
+    empty()
+        .look(R2A, &snapshot(200, 'a', 900))
         .gives("keep [r2a], save []");
 }
 
@@ -162,15 +234,19 @@ fn a_link_that_ended_earlier_or_timed_out_or_never_began_proves_nothing() {
     for down_s in [104, 40, -1] {
         pair()
             .info(R2A, replica(300, 'a', 900, down_s))
+            .heard(M2, 900)
             .gives("look at m2");
     }
 }
 
 #[test]
 fn a_master_that_may_have_restarted_empty_is_no_reason_to_overwrite_a_dead_replica() {
-    let in_sync = Evidence::default().info(R2A, replica(3, 'b', 90, 100));
-    in_sync.gives("look at r2b");
+    let in_sync = Evidence::default()
+        .info(R2A, replica(3, 'b', 90, 100))
+        .heard(M2, 90);
+    in_sync.gives("look at m2 r2b");
     in_sync
+        .gone("m2")
         .look(R2B, &snapshot(300, 'a', 900))
         .gives("diverged");
 }
@@ -242,8 +318,8 @@ fn a_replica_that_has_migrated_here_has_no_copy() {
         "role:master\nmaster_replid:{}\nmaster_repl_offset:7000\n",
         history('c')
     );
-    let migrated = pair().info(R2A, replica(300, 'c', 900, 100));
-    migrated.gives("keep [r2a], save []");
+    let migrated = pair().info(R2A, replica(300, 'c', 900, 100)).heard(M2, 900);
+    migrated.gives("keep [r2a], save [m2]");
     migrated.info(3, of_m3).gives("keep [m2], save []");
 }
 
@@ -306,10 +382,7 @@ fn a_name_that_cannot_be_meant_is_refused() {
     let running = || Evidence::default().info(R2A, replica(300, 'a', 900, 100));
     for (evidence, why) in [
         (running().gone("r2a"), "that node runs"),
-        (
-            running().keep("m1"),
-            "the nodes of the shards that are down are",
-        ),
+        (running().keep("m1"), "the nodes with a copy to choose are"),
         (running().keep("m2").keep("r2a"), "only one node of a shard"),
         (running().keep("m2").gone("m2"), "cannot start"),
     ] {
@@ -320,10 +393,10 @@ fn a_name_that_cannot_be_meant_is_refused() {
 
 #[test]
 fn a_replica_that_was_in_sync_does_not_contain_a_much_fuller_snapshot_of_another_history() {
-    let in_sync = || pair().info(R2A, replica(300, 'b', 90, 100));
+    let in_sync = || pair().info(R2A, replica(300, 'b', 90, 100)).heard(M2, 90);
     in_sync()
         .look(M2, &snapshot(310, 'a', 900))
-        .gives("keep [r2a], save []");
+        .gives("keep [r2a], save [m2]");
     in_sync()
         .look(M2, &snapshot(9000, 'a', 900))
         .gives("diverged");

@@ -40,9 +40,14 @@ impl RealCluster {
         let imported = Imported::new(self, &[]).map_err(|_| {
             "--keep and --gone need the address of a node, or a list of nodes".to_owned()
         })?;
-        let shards = imported.lost_shards();
+        let shards = imported.shards_at_stake();
         let mut told = Told::default();
         for name in gone {
+            let mut unplaced = imported.unplaced();
+            if let Some(node) = unplaced.find(|node| is_called(&imported, *node, name)) {
+                told.gone.insert(imported.any_line(node).id);
+                continue;
+            }
             let (_, copy) = find(&imported, shards, "--gone", name)?;
             if copy.runs() || copy.is_loading {
                 return Err(format!("--gone {name}: that node runs"));
@@ -65,6 +70,16 @@ impl RealCluster {
     }
 }
 
+fn is_called(imported: &Imported<'_>, node: usize, name: &str) -> bool {
+    let (names, line) = (
+        real_names(&imported.nodes, imported.known),
+        imported.any_line(node),
+    );
+    names.of(imported.any_name(node)) == name
+        || line.id.to_string() == name
+        || node_line::address(line) == name
+}
+
 /// The master of its shard, and its copy.
 fn find<'a>(
     imported: &Imported<'_>,
@@ -74,22 +89,20 @@ fn find<'a>(
 ) -> Result<(usize, &'a ShardCopy), String> {
     let names = real_names(&imported.nodes, imported.known);
     let shown = |copy: &ShardCopy| names.of(imported.any_name(copy.node)).to_owned();
-    let is_meant = |copy: &ShardCopy| {
-        let node = imported.any_line(copy.node);
-        node.id.to_string() == name || node_line::address(node) == name
-    };
     let all = || {
         let of_shard = |shard: &'a Shard| shard.copies.iter().map(|copy| (shard.master, copy));
         shards.iter().flat_map(of_shard)
     };
-    let found = all().find(|(_, copy)| shown(copy) == name || is_meant(copy));
+    let found = all().find(|(_, copy)| is_called(imported, copy.node, name));
     // A log file can have the name that another node has in JSON.
     let found = found.or_else(|| all().find(|(_, copy)| imported.any_name(copy.node) == name));
     found.ok_or_else(
         || match &all().map(|(_, copy)| shown(copy)).collect::<Vec<_>>()[..] {
-            [] => format!("{option} {name}: no master is down, so there is no copy to choose"),
+            [] => format!(
+                "{option} {name}: no master is down or has restarted, so there is no copy to choose"
+            ),
             known => format!(
-                "{option} {name}: the nodes of the shards that are down are {}",
+                "{option} {name}: the nodes with a copy to choose are {}",
                 list(known)
             ),
         },

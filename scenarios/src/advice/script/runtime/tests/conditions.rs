@@ -6,7 +6,7 @@ use std::process::Command;
 use redrill_node::SlotRange;
 
 use super::servers::{SLOT, Servers, is_installed};
-use crate::advice::change::step::{Action, Check, Fact, Step, Word};
+use crate::advice::change::step::{Action, Check, Fact, Step};
 use crate::advice::script::block::AS_SH;
 use crate::advice::script::lines::Lines;
 use crate::advice::script::runtime::{OF_PLAN, called_by};
@@ -163,7 +163,7 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         case(Fact::IsAlone, "alone", "master"),
         case(knows, "replica", "alone"),
         case(follows, "replica", "master"),
-        case(Fact::Forgot(Word::old_id("master")), "alone", "replica"),
+        case(Fact::Forgot("master".to_owned()), "alone", "replica"),
         case(setting, "replica", "master"),
         case(Fact::AofIsOn, "replica", "master"),
         case(Fact::AofIsWritten, "master", "alone"),
@@ -238,7 +238,8 @@ impl Servers {
             let said = String::from_utf8_lossy(&output.stdout);
             let (code, words) = match question.truth {
                 Truth::True => (0, ""),
-                Truth::False => (1, ", found: "),
+                // Each has its own sentence.
+                Truth::False => (1, " "),
                 Truth::Unanswered => (2, " does not answer: "),
             };
             let errors = String::from_utf8_lossy(&output.stderr);
@@ -383,19 +384,4 @@ fn each_fact_has_a_case() {
         .map(|case| name(&format!("{:?}", case.condition)))
         .collect();
     assert_eq!(declared, tested);
-}
-
-/// Only Valkey 9 has several databases in a cluster. This node has 100 keys in slot 0 of database 12.
-#[test]
-fn keys_count_in_every_database() {
-    const NODE: &str = r#"variables() { :; }
-cli() {
-  if [ "${2-}" = INFO ]; then printf 'role:master\r\ndb12:keys=100\r\n'; else
-    awk '/SELECT/ { db = $2; print "OK" } /COUNTKEYS/ { print (db == 12 && $3 == 0) ? 100 : 0 }'
-  fi
-}"#;
-    let end = "prepare; on a count_keys 0-9; echo $keys";
-    let script = format!("{NODE}\n{}{end}", called_by(end));
-    let output = Command::new("sh").args(["-c", &script]).output().unwrap();
-    assert_eq!(output.stdout, b"100\n", "{output:?}");
 }

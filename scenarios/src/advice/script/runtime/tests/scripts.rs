@@ -6,8 +6,10 @@ use redrill_node::SlotRange;
 
 use super::servers::{Servers, is_installed};
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
+use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::step::{Action, Fact, Step, words};
 use crate::advice::change::{Act, Change, Work};
+use crate::advice::script::runtime::called_by;
 
 struct Ended {
     code: Option<i32>,
@@ -42,8 +44,11 @@ fn change(acts: impl IntoIterator<Item = (&'static str, Act)>) -> Change {
 }
 
 fn save() -> (&'static str, Act) {
-    let sentence = "Copy the files of other away.".into();
-    ("other", Act::ByHand(Work::Save { sentence }))
+    let work = Work::Chores {
+        chores: Vec::from_iter(Chore::of(Kind::SaveFiles, ["other"])),
+        needs_confirmation: true,
+    };
+    ("other", Act::ByHand(work))
 }
 
 /// A server refuses this command the second time.
@@ -88,7 +93,11 @@ fn a_repair_resumes_after_a_confirmation_and_repeats_the_check_before_it() {
         return;
     };
     servers.write_repair([take_slot(1), has_no_aof(), save(), take_slot(2)]);
-    let asks = ["Copy the files of other away", "sh repair.sh --done 3"];
+    let asks = [
+        "Copy the files of other to",
+        "$ cp -a DATA_FOLDER",
+        "sh repair.sh --done 3",
+    ];
     servers.run("sh repair.sh").assert(3, &asks, &["Step 4"]);
     servers.run("sh repair.sh").assert(3, &asks, &["Step 1"]);
     servers.ask("master", "CONFIG SET appendonly yes");
@@ -152,9 +161,21 @@ fn a_count_that_is_false_stops_a_repair_without_a_wait() {
     let has_keys = Fact::HasKeys(vec![SlotRange { first: 1, last: 1 }]);
     servers.write_repair([("master", Act::Wait(has_keys)), take_slot(1)]);
     let stopped = servers.run("sh repair.sh");
-    stopped.assert(1, &["has no key in slots 1"], &["within", "Step 2"]);
+    stopped.assert(1, &["has no key in slot 1."], &["within", "Step 2"]);
     let accepted = servers.run("ACCEPT_EMPTY=yes sh repair.sh");
     accepted.assert(0, &["Step 2"], &[]);
+}
+
+#[test]
+fn a_script_names_all_missing_variables_at_once() {
+    let end = "variables() { needs A '' 'one'; needs B b 'two'; needs C '' 'three'; }; prepare";
+    let script = called_by(end) + end;
+    let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+    assert_eq!(output.status.code(), Some(2));
+    assert_eq!(
+        String::from_utf8_lossy(&output.stderr),
+        "STOPPED. Export these variables first:\n  A: one\n  C: three\n"
+    );
 }
 
 #[test]
@@ -173,12 +194,16 @@ fn check_says_what_it_has_checked_and_what_not() {
         .run("sh repair.sh --check")
         .assert(0, &says, &["true"]);
     servers.write_repair([has_no_aof(), take_slot(1)]);
-    let says = ["true: master: has_id", "true: step 1", "true now: 2"];
+    let says = [
+        "true: master is the node that redrill saw.",
+        "true: master has appendonly \"no\".",
+        "true now: 2",
+    ];
     servers.run("sh repair.sh --check").assert(0, &says, &[]);
     assert!(servers.ask("master", "CLUSTER INFO").contains("assigned:0"));
     servers.ask("master", "CLUSTER RESET HARD");
     for line in ["sh repair.sh --check", "sh repair.sh"] {
-        let says = ["STOPPED", "another node, with the id"];
+        let says = ["STOPPED", "Another node answers at master"];
         servers.run(line).assert(1, &says, &["Step 1"]);
     }
 }

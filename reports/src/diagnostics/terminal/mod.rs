@@ -1,6 +1,8 @@
 //! An answer in the terminal: the verdict, the problems, the tables of the command, the open questions, and the files.
 
-use super::{Answer, CopyRow, Diagnostic, NextStep, RealNames, Sentence, Severity, sentence};
+mod outage;
+
+use super::{Answer, Diagnostic, NextStep, RealNames, Sentence, Severity, sentence};
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, paint, wrapped};
 
@@ -8,7 +10,6 @@ use crate::text::{TERMINAL_WIDTH, paint, wrapped};
 const MOST_EVIDENCE: usize = 4;
 const MOST_CHANGES: usize = 4;
 const MOST_QUESTIONS: usize = 3;
-const MOST_SHARDS: usize = 3;
 
 /// Later diagnostics are shown without their evidence.
 const MOST_WITH_EVIDENCE: usize = 3;
@@ -58,6 +59,8 @@ pub enum Block {
     Step(NextStep),
     /// With the label that the steps of a diagnostic have.
     Next(NextStep),
+    /// The steps that end an outage, with their title.
+    Way(Vec<NextStep>),
     /// Lines that have their indentation and line ends, such as a table.
     Lines(String),
 }
@@ -137,13 +140,32 @@ impl Screen {
     #[must_use]
     pub fn opening(&self, view: View) -> String {
         let mut out = Writer::new(view, &self.answer.names);
-        out.verdict(&self.answer);
-        let all = self.answer.diagnostics().iter();
-        let proved = all.filter(|diagnostic| diagnostic.severity < Severity::Question);
-        for (index, diagnostic) in proved.enumerate() {
+        let outage = self.answer.outage();
+        match outage {
+            Some((impact, outage)) => out.outage(self.answer.verdict, impact, outage),
+            None => out.verdict(&self.answer),
+        }
+        let proved = self.proved().skip(outage.iter().len());
+        for (index, diagnostic) in proved.filter(|found| !self.folds(found, view)).enumerate() {
             out.diagnostic(diagnostic, index < MOST_WITH_EVIDENCE);
         }
+        if let Some((_, outage)) = outage {
+            out.way(&outage.next_steps);
+        }
         out.text
+    }
+
+    fn proved(&self) -> impl Iterator<Item = &Diagnostic> {
+        let all = self.answer.diagnostics().iter();
+        all.filter(|diagnostic| diagnostic.severity < Severity::Question)
+    }
+
+    /// Beside the choice of a copy, other advice could be taken for a step of the repair.
+    fn folds(&self, diagnostic: &Diagnostic, view: View) -> bool {
+        let mut outage = self.answer.outage().into_iter();
+        !view.details
+            && diagnostic.is_minor()
+            && outage.any(|(_, outage)| !outage.copies.is_empty())
     }
 
     #[must_use]
@@ -157,6 +179,10 @@ impl Screen {
             if view.details || !note.cautions.is_empty() {
                 out.diagnostic(note, false);
             }
+        }
+        if view.details && self.answer.outage().is_some() {
+            out.paragraph();
+            out.hanging("", &self.answer.basis);
         }
         for section in self.details.iter().filter(|_| view.details) {
             out.section(section);
@@ -268,27 +294,14 @@ impl<'a> Writer<'a> {
         if let Some(consequence) = &diagnostic.consequence {
             self.hanging("  ", consequence);
         }
-        self.copies(&diagnostic.copies);
+        self.copies("    ", &diagnostic.copies);
         self.details("  ", &diagnostic.details);
         self.cautions("  ", &diagnostic.cautions);
+        if !diagnostic.copies.is_empty() {
+            return self.numbered(&diagnostic.next_steps, "  ");
+        }
         for step in &diagnostic.next_steps {
             self.next(step);
-        }
-    }
-
-    fn copies(&mut self, rows: &[CopyRow]) {
-        if rows.is_empty() {
-            return;
-        }
-        let shards: Vec<_> = rows.chunk_by(|one, next| one.shard == next.shard).collect();
-        let (shown, more) = self.select(&shards, MOST_SHARDS);
-        let mut table = Table::new(&CopyRow::COLUMNS);
-        for row in shown.iter().copied().flatten() {
-            table.row(row.cells(self.names));
-        }
-        self.text += &table.render_within(TERMINAL_WIDTH, "    ", 1);
-        if more > 0 {
-            self.hanging("    ", format!("and {more} more shards"));
         }
     }
 
@@ -296,14 +309,18 @@ impl<'a> Writer<'a> {
         self.step(&format!("  {} ", self.paint(BOLD, "next:")), step);
     }
 
-    /// Cautions come before the commands, and a command stays in one line so that it can be copied.
     fn step(&mut self, start: &str, step: &NextStep) {
+        self.step_at(start, "    ", step);
+    }
+
+    /// Cautions come before the commands, and a command stays in one line so that it can be copied.
+    fn step_at(&mut self, start: &str, indent: &str, step: &NextStep) {
         self.hanging(start, step.sentence());
-        self.cautions("    ", &step.cautions);
-        self.details("    ", &step.details);
-        self.first_of("      ", &step.changes, MOST_CHANGES);
+        self.cautions(indent, &step.cautions);
+        self.details(indent, &step.details);
+        self.first_of(&format!("{indent}  "), &step.changes, MOST_CHANGES);
         for command in &step.commands {
-            self.text += &format!("    $ {command}\n");
+            self.text += &format!("{indent}$ {command}\n");
         }
     }
 
@@ -322,6 +339,7 @@ impl<'a> Writer<'a> {
                 Block::Item { label, text } => self.hanging(&format!("  {label} "), text),
                 Block::Step(step) => self.step("  ", step),
                 Block::Next(step) => self.next(step),
+                Block::Way(steps) => self.way(steps),
                 Block::Lines(lines) => self.text += lines,
             }
         }
@@ -374,7 +392,14 @@ impl<'a> Writer<'a> {
             table.row(vec![file.kind.to_owned(), file.path.clone()]);
         }
         if !self.view.details {
-            let mut more = "--details".to_owned();
+            let mut more = match screen
+                .proved()
+                .filter(|found| screen.folds(found, self.view))
+                .count()
+            {
+                0 => "--details".to_owned(),
+                count => format!("--details (with {count} more)"),
+            };
             let worst = screen.answer.diagnostics().first();
             let worst = worst.filter(|worst| worst.severity < Severity::Question);
             more.extend(worst.map(|worst| format!(", or: redrill explain {}", worst.code)));

@@ -1,0 +1,262 @@
+//! Turns the chosen copies of a real cluster into what must happen to each shard.
+//!
+//! There is one way. No evidence shows whether a node can start, so we expect that it can, until `--gone` says otherwise.
+
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
+
+use crate::advice::change::Work;
+use crate::advice::rules::restore::{Appendonly, Fate, Heir, Restore, Restores};
+use crate::drill::Condition;
+use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::import::facts::copies::{Content, Holder, Place, Shard, ShardCopy};
+use crate::import::facts::disagreements::Mistake;
+use crate::import::facts::imported::Imported;
+use crate::import::facts::lost_nodes::is_forgotten;
+use crate::layout::Layout;
+
+/// The copy to keep of each shard at stake.
+pub(super) struct Chosen<'a> {
+    imported: &'a Imported<'a>,
+    pub(super) shards: Vec<(&'a Shard, Kept)>,
+}
+
+/// A master that runs at another address has no files to look at. Its script counts its keys instead.
+fn kept(imported: &Imported<'_>, shard: &Shard) -> Option<Kept> {
+    if let Choice::Look(open) = shard.choice()
+        && imported.is_displaced(shard.master)
+    {
+        let master = open.iter().find(|copy| copy.node == shard.master)?;
+        return Some(shard.keeping(Some(master)));
+    }
+    shard.kept()
+}
+
+impl<'a> Chosen<'a> {
+    /// `None` while a choice is open.
+    pub(super) fn of(imported: &'a Imported<'a>) -> Option<Self> {
+        let shards = imported.shards_at_stake().iter();
+        let shards = shards.map(|shard| Some((shard, kept(imported, shard)?)));
+        Some(Self {
+            imported,
+            shards: shards.collect::<Option<_>>()?,
+        })
+    }
+
+    pub(super) fn heirs(&self) -> impl Iterator<Item = &ShardCopy> {
+        self.shards
+            .iter()
+            .filter_map(|(_, kept)| kept.copy.as_ref())
+    }
+
+    /// The masters that run with an older copy.
+    pub(super) fn to_stop(&self) -> impl Iterator<Item = &Shard> {
+        let shards = self.shards.iter().map(|(shard, _)| *shard);
+        shards.filter(|shard| shard.replaces_running_master())
+    }
+
+    /// The stopped heirs, by whether they seem to have moved.
+    fn absent(&self, has_moved: bool) -> Vec<&str> {
+        let absent = self.heirs().filter(|copy| !copy.runs() && !copy.is_loading);
+        let meant = absent.filter(|copy| self.imported.is_displaced(copy.node) == has_moved);
+        self.imported.names(meant.map(|copy| copy.node))
+    }
+
+    /// Completes "if".
+    pub(super) fn condition(&self) -> Option<Sentence> {
+        let moved = self.absent(true);
+        let names = Sentence::nodes(&moved);
+        match moved.len() {
+            0 => None,
+            1 => Some(sentence!(
+                "{} runs at another address, with its files",
+                names
+            )),
+            _ => Some(sentence!(
+                "{} run at other addresses, with their files",
+                names
+            )),
+        }
+    }
+
+    /// What to do if an heir cannot serve.
+    pub(super) fn otherwise(&self) -> Vec<NextStep> {
+        let cases = [
+            (self.absent(false), "cannot start"),
+            (self.absent(true), "came back without its nodes.conf"),
+        ];
+        let each = cases.into_iter().filter_map(|(nodes, fate)| {
+            let (subject, option) = match nodes[..] {
+                [] => return None,
+                [one] if self.imported.is_master(one) => ("that master", Sentence::node(one)),
+                [one] => ("that replica", Sentence::node(one)),
+                _ => ("one of these nodes", "NODE".into()),
+            };
+            Some(NextStep {
+                when: Some(sentence!("{subject} {fate}")),
+                ..NextStep::new(sentence!(
+                    "Ask `redrill incident` again with --gone {}",
+                    option
+                ))
+            })
+        });
+        each.collect()
+    }
+
+    /// The cluster as it is when its outdated masters have been stopped.
+    pub(super) fn after_stops(&self, layout: &Layout) -> Option<Layout> {
+        let masters = self
+            .to_stop()
+            .map(|shard| self.in_layout(layout, shard.master));
+        let masters: Vec<usize> = masters.collect::<Option<_>>()?;
+        if masters.is_empty() {
+            return Some(layout.clone());
+        }
+        let stopped = layout.with_nodes(|nodes| {
+            for (node, (spec, trouble)) in nodes.iter_mut().enumerate() {
+                if masters.contains(&node) {
+                    trouble.condition = Some(Condition::Down);
+                } else if spec
+                    .replica_of
+                    .is_some_and(|master| masters.contains(&master))
+                {
+                    trouble.condition.get_or_insert(Condition::Stuck);
+                }
+            }
+        });
+        stopped.ok()
+    }
+
+    /// `None` if a lost master runs, whose trouble is the network, or if no list has it. Lone nodes stay as they are.
+    pub(super) fn restores(&self, layout: &Layout) -> Option<Restores> {
+        let shards = self.shards.iter();
+        let shards = shards.map(|(shard, kept)| self.restore(layout, shard, kept));
+        Some(Restores {
+            shards: shards.collect::<Option<_>>()?,
+            lacks_votes: self.are_masters_apart(),
+        })
+    }
+
+    fn in_layout(&self, layout: &Layout, node: usize) -> Option<usize> {
+        layout.find(self.imported.any_name(node))
+    }
+
+    fn restore(&self, layout: &Layout, shard: &Shard, kept: &Kept) -> Option<Restore> {
+        let imported = self.imported;
+        let is_beyond_us = |copy: &ShardCopy| {
+            copy.is_master()
+                && (copy.runs() && !shard.has_restarted || imported.nodes[shard.master].is_added)
+        };
+        let heir = match &kept.copy {
+            Some(copy) if is_beyond_us(copy) => return None,
+            Some(copy) => Some(self.heir(layout, copy)?),
+            None => None,
+        };
+        let gives_up = heir.as_ref().is_none_or(|heir| !heir.may_have_keys);
+        let unplaced = imported.unplaced().chain(imported.of_foreign_history());
+        let unplaced = unplaced.filter(|_| gives_up);
+        let at_risk = kept.at_risk.iter().copied().chain(unplaced);
+        let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
+        let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
+        // An empty one may follow a wiped master, whose pings raise its offset.
+        let contained = others().filter(|copy| {
+            copy.runs()
+                && !copy.is_master()
+                && !copy.is_empty()
+                && !kept.at_risk.contains(&copy.node)
+        });
+        let contained = contained.filter_map(|copy| {
+            self.in_layout(layout, copy.node)
+                .zip(copy.seen()?.position.clone())
+        });
+        let stopped = others().filter(|copy| {
+            // A master that cannot start as it was may still start empty.
+            let may_start = copy.content != Content::Gone || copy.is_master();
+            let is_down = !copy.runs() && !copy.is_loading && !imported.is_displaced(copy.node);
+            is_down && may_start || copy.is_master() && shard.has_restarted
+        });
+        let rivals = imported.state.replicas_of(shard.master).filter(|replica| {
+            let is_unfit = matches!(imported.state.members[*replica].unfit(), Ok(Some(_)));
+            let is_settled = shard.has_restarted && is_heir(shard.master);
+            !(is_heir(*replica) || imported.nodes[*replica].is_lost || is_unfit || is_settled)
+        });
+        let find = |node: usize| self.in_layout(layout, node);
+        Some(Restore {
+            master: find(shard.master)?,
+            fate: self.fate(shard),
+            heir,
+            stopped: stopped.filter_map(|copy| find(copy.node)).collect(),
+            at_risk: at_risk.filter_map(find).collect(),
+            loading: others()
+                .filter(|copy| copy.is_loading)
+                .filter_map(|copy| find(copy.node))
+                .collect(),
+            contained: contained.collect(),
+            rivals: rivals.filter_map(find).collect(),
+        })
+    }
+
+    pub(super) fn fate(&self, shard: &Shard) -> Fate {
+        let Imported { nodes, known, .. } = self.imported;
+        match shard.of_listed_master() {
+            Some(master) if shard.has_restarted => Fate::Restarted {
+                is_empty: master.is_empty(),
+                needs_save: !master.is_empty()
+                    && (shard.is_served || master.place == Place::Memory),
+            },
+            Some(master) if master.is_loading => Fate::Loading,
+            _ if self.imported.is_displaced(shard.master) => Fate::Displaced {
+                by_lone_node: !known.lone.is_empty(),
+            },
+            _ if is_forgotten(&nodes[shard.master], nodes, known) => Fate::Forgotten,
+            _ => Fate::Down,
+        }
+    }
+
+    fn are_masters_apart(&self) -> bool {
+        self.imported.disagreements.iter().any(|found| {
+            let mut subjects = found.subjects.iter();
+            matches!(found.mistake, Mistake::Unreachable | Mistake::Unknown)
+                && subjects.any(|node| self.imported.nodes[*node].owns_slots())
+        })
+    }
+
+    fn heir(&self, layout: &Layout, copy: &ShardCopy) -> Option<Heir> {
+        let start = match (copy.place, copy.needs_appendonly()) {
+            (Place::Memory | Place::LoadedFiles, _) => None,
+            (_, Some(appendonly)) => Some(Work::StartFrom { appendonly }),
+            _ if self.imported.is_displaced(copy.node) => Some(Work::Find),
+            _ => Some(Work::Start),
+        };
+        let position = copy.seen().and_then(|seen| seen.position.clone());
+        // A former master starts as one, and draws a new replication id.
+        let keeps_id = copy.runs() || copy.holder == Holder::Other;
+        Some(Heir {
+            node: self.in_layout(layout, copy.node)?,
+            start,
+            is_loading: copy.is_loading,
+            may_have_keys: !copy.is_empty(),
+            keys: copy.seen().and_then(|seen| seen.keys),
+            position: position.filter(|_| keeps_id),
+            appendonly: self.appendonly(copy),
+        })
+    }
+
+    /// A node that runs may have been started for an earlier repair that has stopped.
+    pub(super) fn appendonly(&self, copy: &ShardCopy) -> Option<Appendonly> {
+        let known = self.imported.known;
+        let declared = known.next_start("appendonly").value();
+        if copy.runs() {
+            let answers = known
+                .answers
+                .get(&self.imported.nodes.get(copy.node)?.node.id)?;
+            let is_off = answers.setting_in_info("appendonly") == Some("no");
+            return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
+        }
+        let usual = declared.or_else(|| known.running("appendonly").value());
+        match (copy.needs_appendonly()?, usual) {
+            (true, Some("yes")) | (false, Some("no")) => None,
+            (false, Some(_)) => Some(Appendonly::MustBeOn),
+            (value, _) => Some(Appendonly::Check(value)),
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! A repair as the steps of a result: the work before its script, the script, and the work that follows.
+
+use std::path::Path;
+
+use redrill_reports::advice::Instructions;
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
+
+use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::change::{Act, Change, Work};
+use crate::advice::script::shell::Shell;
+
+/// Commands that have ended the outage in the simulation.
+#[derive(Clone, Debug)]
+pub struct Repair {
+    /// Completes "if".
+    pub when: Option<Sentence>,
+    pub advice: Instructions,
+    /// They come before those of all other repairs.
+    pub(super) urgent: Vec<NextStep>,
+    before: Vec<NextStep>,
+    /// The step of the script, without its command.
+    own: NextStep,
+    after: Vec<NextStep>,
+}
+
+impl Repair {
+    /// `note` says whether a run has tried it.
+    pub(super) fn new(
+        shell: &Shell<'_>,
+        change: &Change,
+        when: Option<Sentence>,
+        note: &str,
+    ) -> Self {
+        let advice = shell.advice(change, [note.into()]);
+        let precautions = change.precautions();
+        let mut own = advice.next_step(None);
+        own.action = action(change);
+        own.cautions
+            .retain(|caution| !precautions.contains(caution));
+        // The advice has the error if a step names an unknown node.
+        let steps = |chores: &[Chore]| {
+            chores
+                .iter()
+                .filter_map(|chore| shell.step_of(chore).ok())
+                .collect()
+        };
+        let mut first = chores_before(change);
+        first.retain(|_| when.is_none());
+        let (urgent, before): (Vec<Chore>, Vec<Chore>) =
+            first.into_iter().partition(Chore::is_urgent);
+        Self {
+            when,
+            advice,
+            urgent: steps(&urgent),
+            before: steps(&before),
+            own,
+            after: steps(&change.afterwards),
+        }
+    }
+
+    pub(super) fn sentences_mut(&mut self) -> impl Iterator<Item = &mut Sentence> {
+        let steps = self
+            .before
+            .iter_mut()
+            .chain(&mut self.urgent)
+            .chain(&mut self.after)
+            .chain([&mut self.own]);
+        let of_steps = steps.flat_map(NextStep::sentences_mut);
+        of_steps
+            .chain(self.advice.sentences_mut())
+            .chain(&mut self.when)
+    }
+
+    /// As one step. Its script says the rest. `file` is where that is, if it was written.
+    pub(super) fn step(&self, file: Option<&Path>) -> NextStep {
+        NextStep {
+            when: self.when.clone(),
+            ..self.advice.next_step(file)
+        }
+    }
+
+    /// A repair with a condition stays one step, because each of the others would need that condition too.
+    pub(super) fn steps(&self, file: Option<&Path>) -> Vec<NextStep> {
+        let whole = self.step(file);
+        if self.when.is_some() {
+            return vec![whole];
+        }
+        let own = NextStep {
+            commands: whole.commands,
+            ..self.own.clone()
+        };
+        [self.before.clone(), vec![own], self.after.clone()].concat()
+    }
+}
+
+/// What the operator can do before the script. No check of the script may have to come first.
+fn chores_before(change: &Change) -> Vec<Chore> {
+    let has_starts = change.title_after_starts.is_some();
+    let mut chores: Vec<Chore> = Vec::new();
+    for (node, act) in change.acts() {
+        let appendonly = if *act == Act::ByHand(Work::Start) && has_starts {
+            None
+        } else if let (Act::ByHand(Work::StartFrom { appendonly }), true) = (act, has_starts) {
+            Some(*appendonly)
+        } else if matches!(act, Act::Wait(_) | Act::ByHand(Work::Chores { .. })) {
+            chores.extend_from_slice(act.chores());
+            continue;
+        } else {
+            break;
+        };
+        let kind = Kind::Start { appendonly };
+        match chores.last_mut().filter(|last| last.kind == kind) {
+            Some(last) => last.nodes.push(node.to_owned()),
+            None => chores.extend(Chore::of(kind, [node])),
+        }
+    }
+    chores
+}
+
+fn action(change: &Change) -> Sentence {
+    let mut acts = change.acts();
+    let has_turns = acts.any(|(_, act)| {
+        matches!(
+            act,
+            Act::ByHand(Work::Start | Work::StartFrom { .. } | Work::Stop { .. })
+        )
+    });
+    match &change.title_after_starts {
+        Some(title) if title.is_empty() => {
+            "Check the keys with the script, and wait for its end".into()
+        }
+        Some(title) => sentence!("{}. Run the script, and wait for its end", title),
+        None if has_turns => sentence!(
+            "{}. Run the script first: it tells you when to stop or start a node, and when it is done",
+            change.title
+        ),
+        None => sentence!("{}. Run the script, and wait for its end", change.title),
+    }
+}

@@ -1,0 +1,69 @@
+//! The work of a person, with its commands: in a script, and in a result.
+
+use redrill_reports::diagnostics::NextStep;
+
+use super::{Shell, UnknownNode};
+use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::script::kubectl;
+
+/// Each node has its own folder, on its own host.
+const COPY: &str = "cp -a DATA_FOLDER SAFE_FOLDER   # on its host";
+
+impl Shell<'_> {
+    pub(crate) fn step_of(&self, chore: &Chore) -> Result<NextStep, UnknownNode> {
+        let is_master = |name: &str| {
+            let node = self.index(name);
+            node.is_ok_and(|node| self.scenario.cluster.nodes[node].replica_of.is_none())
+        };
+        Ok(NextStep {
+            commands: self.commands_of(chore)?,
+            ..NextStep::new(chore.sentence(&is_master))
+        })
+    }
+
+    fn commands_of(&self, chore: &Chore) -> Result<Vec<String>, UnknownNode> {
+        let nodes = chore.nodes.iter().map(|name| self.index(name));
+        let nodes: Vec<usize> = nodes.collect::<Result<_, _>>()?;
+        let send = |command: &str| {
+            nodes
+                .iter()
+                .map(|node| self.typed(*node, command))
+                .collect()
+        };
+        let set = |line: &str| send(&format!("{} SET {line}", self.config()));
+        Ok(match &chore.kind {
+            Kind::SaveMemory => {
+                let mut copies: Vec<String> = nodes.iter().map(|node| self.copy(*node)).collect();
+                copies.dedup();
+                [send("SAVE"), copies].concat()
+            }
+            Kind::SaveFiles => vec![COPY.to_owned()],
+            Kind::SetBack { setting, .. } => set(&setting.line()),
+            Kind::MatchAppendonly(false) if self.operations.has_config() => set("appendonly yes"),
+            Kind::Hold
+            | Kind::Kill
+            | Kind::StopStranger
+            | Kind::StopMaster { .. }
+            | Kind::Start { .. }
+            | Kind::Release
+            | Kind::NeverStart
+            | Kind::MatchAppendonly(_) => Vec::new(),
+        })
+    }
+
+    /// A command for a terminal that lacks the functions of our scripts.
+    fn typed(&self, node: usize, command: &str) -> String {
+        match self.pod(node) {
+            Some((set, pod)) => format!("{} {command}", kubectl::cli(set, &pod)),
+            None => format!("{} {command}", self.cli(node)),
+        }
+    }
+
+    fn copy(&self, running: usize) -> String {
+        let pod = self.pod(running);
+        pod.map_or_else(
+            || COPY.to_owned(),
+            |(set, pod)| kubectl::copy_data(set, &pod),
+        )
+    }
+}

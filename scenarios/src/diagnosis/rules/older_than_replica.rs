@@ -1,0 +1,70 @@
+//! ## older-than-replica
+//!
+//! A master has started again while one of its replicas was stopped. The master has only what its files had, and the files
+//! of the replica may have more. When that replica starts, it overwrites them with the data of the master.
+//!
+//! So let `redrill incident` compare the copies first. If the replica has all writes of the master and more, the
+//! [repair](repairs.md#a-master-that-has-restarted) stops the master, and promotes the replica.
+
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
+
+use crate::diagnosis::copies;
+use crate::diagnosis::outage::Reason;
+use crate::diagnosis::phrases::{problem, some_of};
+use crate::import::facts::copies::{Content, Shard};
+use crate::import::facts::imported::Imported;
+
+/// Clients cannot reach the newer keys.
+pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
+    let shards = imported.restarted_shards().iter();
+    let each = shards.filter(|shard| shard.replaces_running_master()).filter_map(|shard| {
+        let name = |node| Sentence::node(imported.any_name(node));
+        let (master, replica) = (name(shard.master), name(shard.kept()?.copy?.node));
+        let sentence = if shard.named.is_some() {
+            sentence!("The master {} has restarted, and you have chosen the copy of its stopped replica {}", master, replica)
+        } else {
+            sentence!("The master {} has restarted with older data than its stopped replica {} has", master, replica)
+        };
+        Some(Reason::new(codes::OLDER_THAN_REPLICA, sentence, []))
+    });
+    each.collect()
+}
+
+/// The stopped replicas whose files are not proved to be needless.
+pub(crate) fn at_risk<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
+    let of_shard = |shard: &Shard| -> Vec<usize> {
+        let replicas = shard
+            .copies
+            .iter()
+            .filter(|copy| !copy.is_master() && copy.content != Content::Gone);
+        let unseen = || replicas.map(|copy| copy.node).collect();
+        shard.kept().map_or_else(unseen, |kept| kept.at_risk)
+    };
+    imported.names(imported.restarted_shards().iter().flat_map(of_shard))
+}
+
+/// For a cluster that is not down.
+pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
+    let replicas = at_risk(imported);
+    let title = match replicas[..] {
+        [] => return None,
+        [one] => sentence!(
+            "The stopped replica {} may have writes that its master has lost at a restart",
+            Sentence::node(one)
+        ),
+        _ => sentence!(
+            "The stopped replicas {} may have writes that a master has lost at a restart",
+            some_of(&replicas)
+        ),
+    };
+    let step = sentence!(
+        "Before you start {}, let `redrill incident` compare the copies",
+        some_of(&replicas)
+    );
+    Some(Diagnostic {
+        copies: copies::rows(imported),
+        ..problem(codes::OLDER_THAN_REPLICA, title)
+            .nodes(replicas)
+            .next(NextStep::new(step))
+    })
+}

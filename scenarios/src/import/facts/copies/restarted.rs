@@ -1,0 +1,97 @@
+//! The copies of a shard whose master runs, but has started since one of its replicas stopped.
+//!
+//! The master has only what its files had. The replica may have more, and its start would overwrite that.
+
+use super::last_contact::{has_started_since, started_ms};
+use super::seen::{self, continued, latest_look, position};
+use super::{Content, Holder, Place, Seen, Shard, ShardCopy};
+use crate::import::facts::imported::Imported;
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::answers::NodeAnswers;
+use redrill_node::NodeId;
+
+impl Imported<'_> {
+    /// Its running replicas are left out, because they have copied it, or soon will.
+    pub(super) fn shard_of_restarted(&self, master: usize) -> Option<Shard> {
+        let (known, id) = (self.known, self.nodes[master].node.id);
+        let answers = known
+            .answers
+            .get(&id)
+            .filter(|_| !self.nodes[master].is_lost)?;
+        let replicas = self.state.replicas_of(master).filter(|replica| {
+            let named = &self.nodes[*replica];
+            named.is_lost && !named.lacks_shard && has_started_since(answers, named.node.id, known)
+        });
+        let mut copies: Vec<ShardCopy> = replicas
+            .map(|replica| seen::copy(self, master, replica))
+            .filter(|copy| !copy.runs())
+            .collect();
+        if copies.iter().all(|copy| copy.content == Content::Gone) {
+            return None;
+        }
+        let own = ShardCopy {
+            holder: Holder::Master,
+            ..of_started_master(master, id, answers, has_taken_no_write(answers), known)
+        };
+        copies.insert(0, own);
+        Some(Shard {
+            has_restarted: true,
+            is_served: !matches!(self.state.writes(master), Ok(Err(_))),
+            ..self.shard(master, copies)
+        })
+    }
+}
+
+/// A save resets the count of changes. The offset alone would grow with each ping to a replica.
+fn has_taken_no_write(answers: &NodeAnswers) -> bool {
+    let counts = ["rdb_changes_since_last_save", "rdb_saves"];
+    counts.iter().all(|name| answers.field(name) == Some("0"))
+}
+
+/// Each start draws a new replication id, so two equal copies would seem to have diverged. A node that has taken no write
+/// therefore counts as the file that it has loaded. An append-only file has no position.
+pub(super) fn of_started_master(
+    node: usize,
+    id: NodeId,
+    answers: &NodeAnswers,
+    is_unchanged: bool,
+    known: &RealCluster,
+) -> ShardCopy {
+    let loaded = continued(answers).filter(|_| !answers.appends());
+    let present = position(answers);
+    let has_not_advanced = (loaded.as_ref().zip(present.as_ref()))
+        .is_some_and(|(loaded, present)| loaded.offset == present.offset);
+    let (place, position, continues) = if has_not_advanced || is_unchanged {
+        (Place::LoadedFiles, loaded, None)
+    } else {
+        (Place::Memory, present.filter(|_| loaded.is_some()), loaded)
+    };
+    ShardCopy {
+        node,
+        holder: Holder::Other,
+        place,
+        content: Content::Seen(Seen {
+            keys: answers.loaded_keys(),
+            position,
+            continues,
+            ..times_of_file(id, answers, known)
+        }),
+        heard: None,
+        is_loading: answers.is_loading(),
+    }
+}
+
+/// A master appends each key that expires. So a time after its start is no write that an older copy could have.
+fn times_of_file(id: NodeId, answers: &NodeAnswers, known: &RealCluster) -> Seen {
+    let look = latest_look(known, id).filter(|_| answers.appends());
+    let start_ms = started_ms(answers);
+    match look.and_then(|look| look.append_only.as_ref()) {
+        Some(Ok(file)) if start_ms.is_some_and(|ms| !file.has_changed_since(ms)) => {
+            Seen::of_append_only_file(file)
+        }
+        Some(_) | None => Seen {
+            needs_files: answers.appends() && look.is_none(),
+            ..Seen::default()
+        },
+    }
+}

@@ -1,0 +1,154 @@
+//! Does the work that a result or a script gives to the operator, and nothing else.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use redrill::sim::scenario::CrashKind;
+
+use crate::answer::Answer;
+use crate::broken::Past;
+use crate::case::Case;
+use crate::cluster::Cluster;
+use crate::files::{self, Files};
+use crate::keys::{self, Keys};
+
+/// From the start of the nodes of a host until the operator is back at the terminal.
+const BOOT_MS: u64 = 10_000;
+
+#[derive(Clone, Copy)]
+enum Work {
+    Hold,
+    Save,
+    Start,
+    ShutDown,
+    Kill,
+}
+
+/// The words before and after the nodes of each kind of work.
+const PHRASES: [(&str, &str, Work); 7] = [
+    ("Keep ", " stopped", Work::Hold),
+    ("Save the data of ", ", which", Work::Save),
+    ("opy the files of ", " to a safe place", Work::Save),
+    ("Start ", " with", Work::Start),
+    (
+        "automatic restart of the master ",
+        ", and stop",
+        Work::ShutDown,
+    ),
+    ("Kill ", " (kill -9)", Work::Kill),
+    ("at the old address of ", " until", Work::Kill),
+];
+
+pub(crate) struct Hands<'a> {
+    case: &'a Case,
+    past: &'a Past,
+    files: OnceCell<BTreeMap<usize, Files>>,
+    /// What the nodes had that the operator has shut down.
+    shut_down: BTreeMap<usize, Keys>,
+    /// The keys that are in a safe place.
+    pub(crate) saved: Keys,
+    pub(crate) has_saved_memory: bool,
+    pub(crate) has_saved_files: bool,
+}
+
+impl<'a> Hands<'a> {
+    pub(crate) fn new(case: &'a Case, past: &'a Past) -> Self {
+        Self {
+            case,
+            past,
+            files: OnceCell::new(),
+            shut_down: BTreeMap::new(),
+            saved: Keys::new(),
+            has_saved_memory: false,
+            has_saved_files: false,
+        }
+    }
+
+    /// As they were when the operator first looked.
+    pub(crate) fn files(&self) -> &BTreeMap<usize, Files> {
+        self.files.get_or_init(|| files::read(self.case, self.past))
+    }
+
+    /// The keys in its memory, or else in its files.
+    pub(crate) fn copy(&self, cluster: &mut Cluster<'_>, node: usize) -> Keys {
+        let has_files = cluster.address(node).is_some() || self.case.at.can_start[node];
+        let in_files = || Some(self.files().get(&node)?.keys.clone());
+        keys::on(cluster, node)
+            .or_else(|| self.shut_down.get(&node).cloned())
+            .or_else(|| has_files.then(in_files).flatten())
+            .unwrap_or_default()
+    }
+
+    pub(crate) fn obey(&mut self, cluster: &mut Cluster<'_>, answer: &Answer, text: &str) {
+        if text.contains("each stopped node that is not in the table") {
+            for node in cluster.nodes() {
+                if cluster.address(node).is_none() && !answer.lists(node, cluster) {
+                    self.work_on(cluster, node, Work::Save, text);
+                }
+            }
+        }
+        for (before, after, work) in PHRASES {
+            let rest = text.split_once(before).map(|(_, rest)| rest);
+            let Some((names, _)) = rest.and_then(|rest| rest.split_once(after)) else {
+                continue;
+            };
+            for node in answer.named_in(names, cluster) {
+                self.work_on(cluster, node, work, text);
+            }
+        }
+    }
+
+    fn work_on(&mut self, cluster: &mut Cluster<'_>, node: usize, work: Work, text: &str) {
+        match work {
+            Work::Hold => cluster.hold(node),
+            Work::Save => {
+                let runs = cluster.address(node).is_some();
+                self.has_saved_memory |= runs;
+                self.has_saved_files |= !runs;
+                let keys = self.copy(cluster, node);
+                self.saved.extend(keys);
+            }
+            Work::Start => {
+                let mut values = ["yes", "no"].into_iter();
+                let appendonly = values.find(|value| text.contains(&format!("appendonly {value}")));
+                self.start_with_its_host(cluster, node, appendonly);
+            }
+            Work::ShutDown => {
+                let keys = self.copy(cluster, node);
+                self.shut_down.insert(node, keys);
+                if text.contains("SHUTDOWN SAVE") {
+                    let _ = cluster.ask(node, "SAVE");
+                }
+                cluster.end(node, CrashKind::Kill);
+                cluster.hold(node);
+            }
+            Work::Kill => {
+                cluster.end(node, CrashKind::Kill);
+                cluster.hold(node);
+            }
+        }
+    }
+
+    /// A host that boots starts all its nodes, unless their automatic start is off.
+    fn start_with_its_host(
+        &self,
+        cluster: &mut Cluster<'_>,
+        node: usize,
+        appendonly: Option<&str>,
+    ) {
+        let at = &self.case.at;
+        if cluster.address(node).is_some() || !at.can_start[node] {
+            return;
+        }
+        cluster.start_with(node, appendonly);
+        let neighbours = (0..at.hosts.len()).filter(|other| at.hosts[*other] == at.hosts[node]);
+        for other in neighbours.filter(|other| at.can_start[*other]) {
+            if !cluster.is_held(other) {
+                cluster.start(other);
+            }
+        }
+        if !at.hosts.is_empty() {
+            cluster.sleep(BOOT_MS);
+        }
+    }
+}
