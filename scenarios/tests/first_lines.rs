@@ -384,9 +384,8 @@ fn a_list_of_nodes_shows_what_is_broken() {
     assert_diagnosis(
         &moved,
         &[
-            "If m3 runs at another address",
-            "CLUSTER MEET",
-            "Promote r3",
+            "Another node answers at the old address of m3",
+            "Let redrill ask all nodes",
         ],
     );
     let dead = listed("10.0.0.3:6379@16379 master,fail - 1 1 3 disconnected").replace(
