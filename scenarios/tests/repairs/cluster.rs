@@ -213,7 +213,7 @@ impl Cluster<'_> {
         self.act(self.crash(node, how));
     }
 
-    /// A step of the drill stands for the supervisor of a node. We cannot remove it, so we undo it for a held node.
+    /// The drill restarts nodes as a supervisor would, and we cannot cancel its steps. So we kill a held node that starts.
     pub(crate) fn sleep(&mut self, ms: u64) {
         let end_us = self.controls.now_us() + ms * 1000;
         while !self.held.is_empty() && self.controls.now_us() + HOLD_US < end_us {
