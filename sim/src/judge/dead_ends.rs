@@ -139,10 +139,10 @@ pub fn cannot_start(node: &str, error: &str) -> DeadEnd {
 /// The slots that are [`unserved`], or whose master refuses writes until an operator helps.
 #[must_use]
 pub fn unwritable(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<SlotRange> {
-    let (unserved, refused) = (
-        unserved(state, nodes),
-        refusing(state).flat_map(|it| &it.1.slots),
-    );
+    let unserved = unserved(state, nodes);
+    // A master that is cut off serves no slot, and may have a successor that takes writes.
+    let serving = refusing(state).filter(|(_, node, _)| node.state_ok);
+    let refused = serving.flat_map(|(_, node, _)| &node.slots);
     unserved.iter().chain(refused).collect::<SlotSet>().ranges()
 }
 
