@@ -92,7 +92,7 @@ fn titles(rehearsal: &Rehearsal) -> Vec<String> {
     rehearsal
         .changes()
         .iter()
-        .map(|it| it.title.in_drill())
+        .map(|change| change.title.in_drill())
         .collect()
 }
 
@@ -566,7 +566,7 @@ fn a_zone_with_a_whole_shard_and_the_majority_has_a_way_out_of_two_steps() {
     let way_out = rehearsal
         .on_the_day
         .iter()
-        .find(|it| it.when.in_drill().starts_with("host 10.0.0.1 fails"));
+        .find(|emergency| emergency.when.in_drill().starts_with("host 10.0.0.1 fails"));
     assert_eq!(
         way_out.unwrap().advice.title,
         "Promote r1. Give the slots of m2 to m3, without their keys"

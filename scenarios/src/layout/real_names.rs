@@ -92,9 +92,9 @@ fn rename_in_action(value: &mut Value, names: &RealNames) {
     match value {
         Value::Object(fields) => {
             for (key, field) in fields {
-                match field.as_str().filter(|_| key == "Name") {
-                    Some(name) => *field = names.of(name).into(),
-                    None => rename_in_action(field, names),
+                match field.as_str() {
+                    Some(name) if key == "Name" => *field = names.of(name).into(),
+                    Some(_) | None => rename_in_action(field, names),
                 }
             }
         }

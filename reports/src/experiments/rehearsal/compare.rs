@@ -31,8 +31,8 @@ pub struct Compared {
 /// The result of a failure, or of the like failure that ran in its place.
 fn find(rehearsal: &Rehearsal, name: &Sentence) -> Option<Effect> {
     let with = |is_meant: &dyn Fn(&&Rehearsed) -> bool| rehearsal.failures.iter().find(is_meant);
-    let found =
-        with(&|it| it.name == *name).or_else(|| with(&|it| it.alike.iter().any(|it| it == name)));
+    let found = with(&|failure| failure.name == *name)
+        .or_else(|| with(&|failure| failure.alike.contains(name)));
     found.map(|it| it.result.effect)
 }
 
@@ -61,7 +61,7 @@ impl Comparison {
         {
             let (first, second) = (find(one, name), find(other, name));
             let both = first.zip(second);
-            if failures.iter().all(|it| it.name != name.in_drill()) {
+            if failures.iter().all(|known| known.name != name.in_drill()) {
                 let worse = both.map_or_else(Vec::new, |(first, second)| second.worse_than(first));
                 let better =
                     both.map_or_else(Vec::new, |(first, second)| second.better_than(first));

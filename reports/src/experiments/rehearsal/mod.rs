@@ -190,7 +190,7 @@ impl Rehearsal {
     /// The name and the result of each failure of the cluster with the plan applied.
     pub(crate) fn with_plan(&self) -> impl Iterator<Item = (&Sentence, &Runs)> {
         let failures = self.plan.iter().flat_map(|it| &it.failures);
-        failures.map(|it| (&it.name, &it.result))
+        failures.map(|failure| (&failure.name, &failure.result))
     }
 
     pub(crate) fn new_failures(&self) -> impl Iterator<Item = &Rehearsed> {

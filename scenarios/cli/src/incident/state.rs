@@ -35,12 +35,11 @@ pub(super) fn add<'a>(
     let diagnosis = diagnosed.as_ref().map(|diagnosed| &diagnosed.diagnosis);
     let present = diagnosis.map_or_else(|| cluster.examine_replies(), of_nodes);
     let mut present = join([present, warnings].concat());
-    let whole = diagnosis.filter(|diagnosis| !diagnosis.is_partial);
-    let only_files = whole
-        .and_then(|whole| whole.only_files.clone())
-        .filter(|_| !has_logs);
-    let whole = whole.filter(|_| only_files.is_none());
-    present.extend(only_files);
+    let mut whole = diagnosis.filter(|diagnosis| !diagnosis.is_partial);
+    if !has_logs && let Some(doubt) = whole.and_then(|whole| whole.only_files.clone()) {
+        present.push(doubt);
+        whole = None;
+    }
     add_checked(whole, &mut present, found);
     if !has_logs {
         add_headline(cluster, whole.is_some(), &present, found);

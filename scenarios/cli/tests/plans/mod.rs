@@ -299,7 +299,7 @@ fn assert_restart_keeps_promises(
     let restart = plan
         .failures
         .iter()
-        .find(|it| it.name.in_drill().ends_with("restarts at once"))
+        .find(|failure| failure.name.in_drill().ends_with("restarts at once"))
         .unwrap();
     let name = restart.name.in_drill();
     let master = name.split(' ').next().unwrap();

@@ -400,7 +400,7 @@ fn add_plan(
             .accepted
             .iter()
             .find(|it| it.helps_with(&tested.failure));
-        row.fix = helping.map(|it| it.advice.title.in_drill());
+        row.fix = helping.map(|accepted| accepted.advice.title.in_drill());
     }
     let is_new = |new: &&Tested| {
         before

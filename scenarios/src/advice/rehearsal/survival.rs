@@ -256,11 +256,11 @@ fn result(layout: &Layout, trials: &[Trial]) -> (&'static str, String, Sentence)
     let (Some(stops), Some(measures)) = (stops, &trials[0].summary.measures) else {
         return ("?", "unknown".to_owned(), "a run did not finish".into());
     };
-    let promoted = Vec::from_iter(measures.failovers.iter().map(|it| {
+    let promoted = Vec::from_iter(measures.failovers.iter().map(|failover| {
         sentence!(
             "{} took over from {}",
-            Sentence::node(&it.promoted),
-            Sentence::node(&it.node)
+            Sentence::node(&failover.promoted),
+            Sentence::node(&failover.node)
         )
     }));
     let why = match (stops.worst.value > 0.0, promoted.is_empty()) {

@@ -129,11 +129,11 @@ fn title(nodes: &[Mover]) -> Option<Sentence> {
     let moved = nodes
         .iter()
         .filter(|it| !it.wanted.is_master && it.now.shard != it.wanted.shard);
-    let moved = moved.map(|it| {
+    let moved = moved.map(|node| {
         sentence!(
             "{} a replica of {}",
-            Sentence::node(&it.name),
-            Sentence::node(new_master(it.wanted.shard))
+            Sentence::node(&node.name),
+            Sentence::node(new_master(node.wanted.shard))
         )
     });
     let (promoted, moved) = (Vec::from_iter(promoted), Vec::from_iter(moved));

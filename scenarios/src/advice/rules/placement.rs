@@ -104,7 +104,7 @@ pub(crate) fn with_new_nodes(layout: &Layout) -> Option<Change> {
     let place_of = |zone: &String| {
         places
             .iter()
-            .position(|it| it.kind == "zone" && it.name == zone.as_str())
+            .position(|domain| domain.kind == "zone" && domain.name == zone.as_str())
     };
     let mut added = Vec::new();
     for _ in 0..search.shards * (search.needs + 2) {

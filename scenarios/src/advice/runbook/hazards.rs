@@ -154,7 +154,8 @@ impl Course<'_> {
                 keeps_data: repair
                     .as_ref()
                     .is_some_and(|it| it.trial.destroyed().is_none()),
-                advice: repair.map(|it| patient.advice(&it.change, &it.trial).in_drill()),
+                advice: repair
+                    .map(|repair| patient.advice(&repair.change, &repair.trial).in_drill()),
             })
         });
         each.collect()
@@ -201,7 +202,7 @@ impl Course<'_> {
             .filter(|it| lost(it) <= lost(&trial) && !it.summary.is_down());
         Some(
             tried
-                .map(|it| patient.advice(&change, &it).in_drill())
+                .map(|trial| patient.advice(&change, &trial).in_drill())
                 .ok_or_else(|| "The masters are others than before".to_owned()),
         )
     }

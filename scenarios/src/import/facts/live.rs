@@ -227,6 +227,9 @@ impl RealCluster {
             let Some(target) = self.view_of(*id).and_then(|view| view.line(*id)) else {
                 continue;
             };
+            if target.replica_of.is_some() {
+                continue;
+            }
             let is_stranded = |slot: &Slot| {
                 let mut owners = self.nodes.iter().filter(|node| node.slots.contains(*slot));
                 owners.any(|owner| {
@@ -235,10 +238,7 @@ impl RealCluster {
                         && !owner.migrating.contains(&(*slot, *id))
                 })
             };
-            let open = target
-                .importing
-                .iter()
-                .filter(|_| target.replica_of.is_none());
+            let open = target.importing.iter();
             let slots: Vec<Slot> = open.map(|(slot, _)| *slot).filter(is_stranded).collect();
             let counts = (!slots.is_empty()).then(|| running.count_keys(address, &slots));
             let each = slots.into_iter().zip(counts.flatten().unwrap_or_default());

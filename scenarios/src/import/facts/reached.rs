@@ -14,8 +14,10 @@ impl Imported<'_> {
     pub(crate) fn reached(&self) -> BTreeMap<String, Reached> {
         let each = self.nodes.iter().filter_map(|named| {
             let address = self.known.answered_at.get(&named.node.id)?;
-            let is_listed = node_line::reachable(&named.node).as_ref() == Some(address);
-            let (host, port) = address.rsplit_once(':').filter(|_| !is_listed)?;
+            if node_line::reachable(&named.node).as_ref() == Some(address) {
+                return None;
+            }
+            let (host, port) = address.rsplit_once(':')?;
             let reached = Reached {
                 host: host.trim_matches(['[', ']']).to_owned(),
                 port: port.parse().ok()?,
@@ -29,9 +31,12 @@ impl Imported<'_> {
     /// A node keeps listing its old IP address. We take it for old if no node reaches it there, and we have used neither
     /// another port nor the loopback of its host.
     pub(crate) fn new_ip(&self, named: &NamedNode) -> Option<IpAddr> {
+        if named.lacks_address {
+            return None;
+        }
         let id = named.node.id;
         let socket: SocketAddr = self.known.answered_at.get(&id)?.parse().ok()?;
-        let listed = named.node.address.ip.filter(|_| !named.lacks_address)?;
+        let listed = named.node.address.ip?;
         let mut others = self
             .known
             .views

@@ -34,10 +34,10 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
             h2.unseen { "Diagnostics" }
             (diagnostics::problems(&answer))
             (failures(rehearsal, plan))
-            (list("Limits", rehearsal.limits.iter().map(|it| it.words()), names))
+            (list("Limits", rehearsal.limits.iter().map(|limit| limit.words()), names))
             @if let Some(plan) = plan { (plan::section(rehearsal, plan)) }
             (diagnostics::questions(&answer))
-            (list("Tried, and not recommended", rehearsal.plan.iter().flat_map(|it| it.rejected.clone()), names))
+            (list("Tried, and not recommended", rehearsal.plan.iter().flat_map(|plan| plan.rejected.clone()), names))
             (all_advice("On the day", emergencies.collect()))
             (list("Assumed", rehearsal.assumed.iter().cloned().chain(rehearsal.facts_without_effect().map(Sentence::from)), names))
             h2 { "What happened, and how to repeat it" }

@@ -132,7 +132,7 @@ impl Card<'_> {
             div.node.(class).is-failed[self.is_marked] {
                 span.head { @if self.is_marked { b.invalid { "✗ " } } b { (name) } " " span.role { (role) } }
                 @if let Some(address) = node.address.as_ref().filter(|address| *address != name) { span.detail { (address) } }
-                @if let Some(host) = self.host().filter(|_| column.host.is_none()) { span.detail { "host " (host) } }
+                @if let (None, Some(host)) = (&column.host, self.host()) { span.detail { "host " (host) } }
                 @if let Some(state) = &node.state { span.sign { (state) } }
                 @if let Some(change) = self.change { span.sign.of-change { (change) } }
             }

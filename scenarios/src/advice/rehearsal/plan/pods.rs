@@ -115,7 +115,7 @@ impl Search<'_> {
                        take the roles from that plan.";
         placed
             .iter_mut()
-            .for_each(|it| it.cautions.push(caution.into()));
+            .for_each(|change| change.cautions.push(caution.into()));
         self.consider(
             Aim::Placement,
             Some(placed.map_or(spread.clone(), |it| spread.then(&it))),
