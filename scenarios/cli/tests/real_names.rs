@@ -185,7 +185,7 @@ fn an_imported_drill_is_rehearsed_with_real_names_and_a_written_one_with_its_own
                 "Host r1 has 10.0.0.1:7000 and 10.0.0.4:7003; r2 has 10.0.0.2:7001",
                 "host r1 fails",
                 "master 10.0.0.1:7000 is killed",
-                "the settings of ./r1",
+                "the settings of r1",
                 "m1 is 10.0.0.1:7000, m2 is",
             ],
         );

@@ -5,7 +5,6 @@ use std::fmt;
 use std::path::Path;
 
 use redrill_node::Config;
-use redrill_reports::diagnostics::naming::is_name_of_role;
 
 use super::gaps::{Cause, Gap};
 use crate::import::facts::real_cluster::RealCluster;
@@ -135,11 +134,9 @@ fn source(lines: &[Line<'_>]) -> Result<Source, ImportError> {
     }
     settings.is_complete &= !lines.iter().any(|line| line.is_open);
     let names: indexmap::IndexSet<_> = lines.iter().map(|line| line.file).collect();
-    // A sentence would take the file `r1` for a node.
-    let shown = |file: &str| format!("{}{file}", if is_name_of_role(file) { "./" } else { "" });
     Ok(Source {
         kind: SourceKind::File,
-        name: names.into_iter().map(shown).collect::<Vec<_>>().join(", "),
+        name: names.into_iter().collect::<Vec<_>>().join(", "),
         settings,
     })
 }
