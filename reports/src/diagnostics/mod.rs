@@ -80,6 +80,9 @@ pub struct NextStep {
     pub commands: Vec<String>,
     /// Only for `--details`, the page and JSON.
     pub details: Vec<Sentence>,
+    /// The number of the change of a plan that it stands for, from 1.
+    #[serde(skip)]
+    pub of_plan: Option<usize>,
 }
 
 /// The diagnostics of one command.
@@ -282,6 +285,18 @@ impl Answer {
     #[must_use]
     pub fn diagnostics(&self) -> &[Diagnostic] {
         &self.diagnostics
+    }
+
+    /// Leaves the verdict as it is.
+    pub(crate) fn retain(&mut self, is_kept: impl Fn(&Diagnostic) -> bool) {
+        self.diagnostics.retain(is_kept);
+    }
+
+    /// Those of each diagnostic.
+    pub(crate) fn steps_mut(&mut self) -> impl Iterator<Item = &mut Vec<NextStep>> {
+        self.diagnostics
+            .iter_mut()
+            .map(|found| &mut found.next_steps)
     }
 
     /// The worst diagnostic, if it has an impact.

@@ -132,6 +132,7 @@ impl Instructions {
             changes: self.changes.clone(),
             commands: file.map(check_command).into_iter().collect(),
             details: details.cloned().collect(),
+            of_plan: None,
         }
     }
 

@@ -117,7 +117,7 @@ fn without_persistence_a_quick_restart_is_the_first_thing_to_fix() {
     );
     assert!(
         done.out
-            .contains("next: Set appendonly to yes on the running nodes (plan.sh, change 1 of 1)."),
+            .contains("in this order:\n  1. Set appendonly to yes on the running nodes."),
         "{}",
         done.out
     );

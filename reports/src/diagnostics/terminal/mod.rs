@@ -61,6 +61,9 @@ pub enum Block {
     Next(NextStep),
     /// The steps that end an outage, with their title.
     Way(Vec<NextStep>),
+    Numbered(Vec<NextStep>),
+    /// What to type.
+    Command(String),
     /// Lines that have their indentation and line ends, such as a table.
     Lines(String),
 }
@@ -276,7 +279,7 @@ impl<'a> Writer<'a> {
 
     fn diagnostic(&mut self, diagnostic: &Diagnostic, has_room: bool) {
         self.paragraph();
-        let label = format!("{}[{}]:", diagnostic.severity.word(), diagnostic.code);
+        let label = format!("{}:", label(diagnostic));
         let head = format!(
             "{} {}",
             self.paint(colour(diagnostic.severity), &label),
@@ -340,6 +343,8 @@ impl<'a> Writer<'a> {
                 Block::Step(step) => self.step("  ", step),
                 Block::Next(step) => self.next(step),
                 Block::Way(steps) => self.way(steps),
+                Block::Numbered(steps) => self.numbered(steps, ""),
+                Block::Command(line) => self.text += &format!("  $ {line}\n"),
                 Block::Lines(lines) => self.text += lines,
             }
         }
@@ -411,6 +416,11 @@ impl<'a> Writer<'a> {
             self.text += &lines;
         }
     }
+}
+
+/// Such as `problem[no-replica]`.
+fn label(diagnostic: &Diagnostic) -> String {
+    format!("{}[{}]", diagnostic.severity.word(), diagnostic.code)
 }
 
 const fn colour(severity: Severity) -> &'static str {

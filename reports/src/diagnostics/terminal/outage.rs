@@ -1,6 +1,6 @@
 //! An outage in the terminal: what clients get, the copies, and one way to its end.
 
-use super::{Writer, colour};
+use super::{Writer, colour, label};
 use crate::diagnostics::copies::CopyTable;
 use crate::diagnostics::{
     Code, CopyRow, Diagnostic, NextStep, Sentence, Severity, codes, sentence,
@@ -47,8 +47,7 @@ impl Writer<'_> {
         let start = format!("{}  ", self.paint(colour(outage.severity), verdict));
         self.hanging(&start, Sentence::join(sentences, " "));
         if self.view.details {
-            let label = format!("{}[{}]", outage.severity.word(), outage.code);
-            self.hanging(&" ".repeat(verdict.len() + 2), label);
+            self.hanging(&" ".repeat(verdict.len() + 2), label(outage));
         }
         if !outage.copies.is_empty() {
             self.paragraph();

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Loss, PlacedNode, Rehearsal, Rehearsed, Stop};
-use crate::diagnostics::{NextStep, Sentence, sentence};
+use crate::diagnostics::{Sentence, sentence};
 use crate::results::advice::Instructions;
 use crate::results::expectations::ExpectationOutcome;
 use crate::text::{counted, rough_time, wrapped};
@@ -48,9 +48,9 @@ pub struct Plan {
     pub new_failures: Vec<Sentence>,
     /// The changes that were tried and are not in the plan, each with the reason.
     pub rejected: Vec<Sentence>,
-    /// The changes that are the next step of no diagnostic.
+    /// What to type to check `plan.sh`.
     #[serde(skip)]
-    pub further_steps: Vec<NextStep>,
+    pub check_command: Option<String>,
     /// `plan.sh` without its first comment.
     #[serde(skip)]
     pub script: Option<String>,

@@ -3,55 +3,87 @@
 use super::plan::HOW_TO_APPLY;
 use super::table::{addresses, overview, table};
 use super::{Plan, Rehearsal};
-use crate::diagnostics::{Block, NextStep, Screen, Section, Sentence, codes, sentence};
+use crate::diagnostics::{Block, NextStep, Screen, Section, Sentence, Severity, codes, sentence};
 use crate::results::expectations::ExpectationOutcome;
+
+/// The screen has the plan once, in its order. So the steps of a diagnostic only point to its changes.
+fn refer_to_plan(steps: &mut Vec<NextStep>) {
+    let numbers = steps.iter().filter_map(|step| step.of_plan);
+    let numbers: Vec<String> = numbers.map(|number| number.to_string()).collect();
+    let action = match &numbers[..] {
+        [] => return,
+        [one] => sentence!("Run the plan below. Its change {one} is for this"),
+        _ => sentence!(
+            "Run the plan below. Its changes {} are for this",
+            Sentence::list(numbers)
+        ),
+    };
+    steps.retain(|step| step.of_plan.is_none());
+    steps.insert(0, NextStep::new(action));
+}
 
 impl Rehearsal {
     /// With `details`, the whole table and plan replace their short forms.
     #[must_use]
     pub fn screen(&self, details: bool) -> Screen {
-        let mut screen = Screen::new(self.answer());
+        let mut answer = self.answer();
         if details {
-            screen.details = self.whole();
-        } else if self
-            .diagnostics
-            .iter()
-            .all(|found| found.code != codes::CLUSTER_DOWN)
-        {
+            return Screen {
+                details: self.whole(),
+                ..Screen::new(answer)
+            };
+        }
+        let mut sections = Vec::new();
+        let mut all = self.diagnostics.iter();
+        if all.any(|found| found.code == codes::CLUSTER_DOWN) {
+            // They are about later failures, and their step could be taken for one of the repair.
+            answer
+                .retain(|found| found.severity != Severity::Question || !found.cautions.is_empty());
+        } else {
             let limits = self.limits.iter();
             let met = limits.filter(|limit| limit.outcome == ExpectationOutcome::Met);
-            screen.sections = vec![
+            sections = vec![
                 Section::new("", overview(&self.failures, &self.real_names)),
                 Section::of_sentences("Limits", met.map(|limit| limit.words())),
             ];
         }
-        if let Some(plan) = self.plan.as_ref().filter(|_| !details) {
-            screen.sections.extend(self.rest_of_plan(plan));
+        answer.steps_mut().for_each(refer_to_plan);
+        sections.extend(self.plan.iter().flat_map(|plan| self.short_plan(plan)));
+        Screen {
+            sections,
+            ..Screen::new(answer)
         }
-        screen
     }
 
-    /// Its promise, and the changes that no diagnostic has as its next step.
-    fn rest_of_plan(&self, plan: &Plan) -> Option<Section> {
-        let promise = self.promise()?;
-        if plan.further_steps.len() == plan.changes.len() && self.condition().is_some() {
+    /// Its changes in their order, its command, and its promise.
+    fn short_plan(&self, plan: &Plan) -> Vec<Section> {
+        let Some(promise) = self.promise() else {
+            return Vec::new();
+        };
+        let mut steps = self.diagnostics.iter().flat_map(|found| &found.next_steps);
+        if self.condition().is_some() && steps.all(|step| step.of_plan.is_none()) {
             let wait =
                 "plan.sh is for assumed settings. Answer the open questions before you run it.";
-            return Some(Section::new("", [Block::paragraph(wait)]));
+            return vec![Section::new("", [Block::paragraph(wait)])];
         }
-        let mut blocks = vec![Block::Paragraph(promise)];
-        let missed = self.limits_of_plan(plan);
-        blocks.extend(missed.into_iter().map(Block::Sentences));
+        let changes = plan.changes.iter().map(|change| NextStep {
+            cautions: change.cautions.clone(),
+            ..NextStep::new(&change.title)
+        });
+        let mut way = vec![Block::Numbered(changes.collect())];
+        way.extend(plan.check_command.clone().map(Block::Command));
+        let mut result = vec![Block::Paragraph(promise)];
+        result.extend(self.limits_of_plan(plan).into_iter().map(Block::Sentences));
         let mut all = self.diagnostics.iter();
         let drift = all.find(|diagnostic| diagnostic.code == codes::ROLES_DRIFT);
-        blocks.extend(drift.map(|drift| Block::Sentences(sentence!("{}.", drift.title))));
-        blocks.extend(plan.further_steps.iter().map(|step| {
-            Block::Step(NextStep {
-                action: sentence!("Also: {}", step.action),
-                ..step.clone()
-            })
-        }));
-        Some(Section::new("", blocks))
+        result.extend(drift.map(|drift| Block::Sentences(sentence!("{}.", drift.title))));
+        vec![
+            Section::new(
+                "The plan. Its script makes these changes, in this order:",
+                way,
+            ),
+            Section::new("", result),
+        ]
     }
 
     fn whole(&self) -> Vec<Section> {

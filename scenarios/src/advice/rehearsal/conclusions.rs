@@ -64,11 +64,12 @@ impl Findings<'_> {
         sort_by_key(&mut found, |diagnostic| diagnostic.severity);
         rehearsal.diagnostics = found;
         if let Some(plan) = &mut rehearsal.plan {
-            let rest: Vec<_> = (0..self.accepted.len())
-                .filter(|index| !steps.given.contains(index))
-                .collect();
-            plan.further_steps = rest.into_iter().map(|index| steps.step(index)).collect();
+            plan.check_command = Some(self.check_command());
         }
+    }
+
+    fn check_command(&self) -> String {
+        check_command(&self.options.folder.join(PLAN_SCRIPT))
     }
 
     fn harms<'r>(&'r self, rehearsal: &'r Rehearsal) -> Vec<Harm<'r>> {
@@ -173,21 +174,24 @@ impl Steps<'_> {
     }
 
     fn step(&mut self, index: usize) -> NextStep {
-        let Findings {
-            accepted, options, ..
-        } = self.findings;
+        let accepted = self.findings.accepted;
+        let of_plan = Some(index + 1);
         let place = format!("{PLAN_SCRIPT}, change {} of {}", index + 1, accepted.len());
         let is_first = self.given.is_empty();
         if !self.given.insert(index) {
-            return NextStep::new(format!("As above ({place})"));
+            return NextStep {
+                of_plan,
+                ..NextStep::new(format!("As above ({place})"))
+            };
         }
         let advice = &accepted[index].advice;
         NextStep {
             cautions: advice.cautions.clone(),
             commands: is_first
-                .then(|| check_command(&options.folder.join(PLAN_SCRIPT)))
+                .then(|| self.findings.check_command())
                 .into_iter()
                 .collect(),
+            of_plan,
             ..NextStep::new(sentence!("{} ({place})", advice.title))
         }
     }

@@ -56,8 +56,8 @@ pub(crate) fn add_outage(found: &mut Vec<Diagnostic>, outage: Diagnostic) {
         Some(own) => {
             own.title = outage.title;
             own.impact = outage.impact;
-            own.evidence
-                .extend(outage.consequence.into_iter().chain(outage.evidence));
+            own.consequence = outage.consequence;
+            own.evidence.extend(outage.evidence);
             own.cautions.extend(outage.cautions);
             if !outage.copies.is_empty() {
                 own.copies = outage.copies;
