@@ -56,6 +56,7 @@ fn two_dead_masters_get_cause_and_repair_on_one_screen_and_no_script_outlives_th
     for part in [
         "DOWN  All writes fail. 10.9.8.2:6379 and 10.9.8.3:6379",
         "! Do not restart or reset 10.9.8.5:6379 and 10.9.8.6:6379",
+        "1. Keep the masters 10.9.8.2:6379 and 10.9.8.3:6379 stopped",
         "10.9.8.5:6379> CLUSTER FAILOVER TAKEOVER",
         SCRIPT,
         "redrill explain no-quorum",

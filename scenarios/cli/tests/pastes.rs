@@ -52,7 +52,7 @@ fn check_does_not_take_an_empty_list_for_a_healthy_cluster() {
 }
 
 #[test]
-fn only_a_node_that_reaches_no_other_is_told_new_addresses() {
+fn only_a_node_that_reaches_no_other_is_asked_about_new_addresses() {
     let without_masters = AFTER_A_FAILOVER.replace(" master - 0", " master,fail? - 0");
     let alone = without_masters.replace("slave", "slave,fail?");
     for (list, is_told) in [(alone, true), (without_masters, false)] {

@@ -129,14 +129,16 @@ impl Referee<'_> {
         if kinds == ["FORCE"] && self.truth.has_quorum == Some(false) {
             return Some(Grade::Wrong("FORCE gets no votes"));
         }
-        let of_incident = self.counterpart(answer)?.promotions();
-        // Until the copies are seen, neither command may advise a promotion.
-        let are_comparable = match (kinds.is_empty(), of_incident.is_empty()) {
-            (false, false) => true,
-            (true, true) => answer.said.is_down(),
-            (true, false) | (false, true) => false,
-        };
-        are_comparable
+        let incident = self.counterpart(answer)?;
+        if answer.said.asks_for_copies() || incident.asks_for_copies() {
+            let is_same = answer.said.asks_for_copies() == incident.asks_for_copies();
+            return Some(Grade::right_if(
+                is_same,
+                "only one of them asks for the copies",
+            ));
+        }
+        let of_incident = incident.promotions();
+        (!kinds.is_empty() && !of_incident.is_empty())
             .then(|| Grade::right_if(kinds == of_incident, "incident advises another kind"))
     }
 

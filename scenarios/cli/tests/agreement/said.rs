@@ -129,6 +129,12 @@ impl Said {
         kinds
     }
 
+    /// Whether it calls the cluster down, and must see the copies of a shard before any promotion.
+    pub(crate) fn asks_for_copies(&self) -> bool {
+        let questions = ["which copy is the newest", "Look at the files"];
+        self.is_down() && questions.iter().any(|words| self.text.contains(words))
+    }
+
     /// Whether the table of `check` has no failure that keeps the cluster down.
     pub(crate) fn survives_all(&self) -> Option<bool> {
         let (_, table) = self.text.split_once("if this fails")?;

@@ -236,14 +236,13 @@ impl Servers {
         for (question, process) in questions.iter().zip(running) {
             let output = process.wait_with_output().unwrap();
             let said = String::from_utf8_lossy(&output.stdout);
-            let (code, words) = match question.truth {
-                Truth::True => (0, ""),
-                // Each has its own sentence.
-                Truth::False => (1, " "),
-                Truth::Unanswered => (2, " does not answer: "),
+            let (code, has_words) = match question.truth {
+                Truth::True => (0, true),
+                Truth::False => (1, is_explained(&said)),
+                Truth::Unanswered => (2, said.contains(" does not answer: ")),
             };
             let errors = String::from_utf8_lossy(&output.stderr);
-            if output.status.code() != Some(code) || !said.contains(words) || !errors.is_empty() {
+            if output.status.code() != Some(code) || !has_words || !errors.is_empty() {
                 let (node, condition, truth) = (question.node, &question.condition, question.truth);
                 wrong += &format!("`{condition}` on {node} is not {truth:?}: {said}{errors}\n");
             }
@@ -263,6 +262,16 @@ impl Servers {
     fn stream(&self) -> String {
         let info = self.ask("master", "INFO replication");
         info.split_once("master_replid:").unwrap().1[..40].to_owned()
+    }
+}
+
+/// Whether a false condition says what was expected and found, or has a sentence of its own.
+fn is_explained(said: &str) -> bool {
+    match said.trim().strip_prefix("Expected that ") {
+        Some(rest) => rest
+            .split_once(", but found: ")
+            .is_some_and(|(claim, reply)| claim.contains(' ') && !reply.is_empty()),
+        None => said.trim().ends_with('.') && said.split(' ').count() >= 3,
     }
 }
 
