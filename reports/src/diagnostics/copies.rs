@@ -86,20 +86,22 @@ impl CopyRow {
                 Some((day, time)) if days.all(|(other, _)| other == day) => time,
                 Some(_) | None => saved,
             });
-        let last: Vec<&str> = self.remark.as_deref().into_iter().chain(verdict).collect();
+        let last: Vec<&str> = verdict.into_iter().chain(self.remark.as_deref()).collect();
+        let history = if has_other_history {
+            self.history.clone()
+        } else {
+            None
+        };
         [
             self.node.shown(names),
             self.role.clone(),
             self.place.clone(),
             self.keys.map_or_else(|| "?".to_owned(), grouped),
             self.offset.map(grouped).or_else(heard).unwrap_or_default(),
-            self.history
-                .clone()
-                .filter(|_| has_other_history)
-                .unwrap_or_default(),
+            history.unwrap_or_default(),
             self.appended_bytes.map(grouped).unwrap_or_default(),
             saved.unwrap_or_default().to_owned(),
-            last.join(": "),
+            last.join(", "),
         ]
     }
 }

@@ -29,7 +29,10 @@ fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&K
     let seen = copy.seen();
     let position = seen.and_then(|seen| seen.position.as_ref());
     let appended = seen.and_then(|seen| seen.appended.as_ref());
-    let saved_s = seen.and_then(|seen| seen.has_none_after_s);
+    let saved_s = match seen {
+        Some(seen) if !copy.runs() || appended.is_some() => seen.has_none_after_s,
+        Some(_) | None => None,
+    };
     CopyRow {
         shard: Sentence::node(imported.any_name(shard.master)),
         node: Sentence::node(imported.any_name(copy.node)),
@@ -42,9 +45,7 @@ fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&K
         history: position.map(|position| position.id[..ID_DIGITS].to_owned()),
         heard_offset: copy.heard.map(|heard| heard.offset),
         appended_bytes: appended.map(|file| file.command_bytes),
-        saved: saved_s
-            .filter(|_| !copy.runs() || appended.is_some())
-            .map(utc),
+        saved: saved_s.map(utc),
         remark: remark(copy).map(str::to_owned),
     }
 }
@@ -66,6 +67,7 @@ fn remark(copy: &ShardCopy) -> Option<&'static str> {
         Content::Gone => "gone, as you say",
         Content::Damaged => "damaged, cannot be loaded",
         Content::Seen(seen) if seen.is_unreadable => "look.sh cannot read it",
+        Content::Seen(seen) if seen.has_other_file && copy.is_empty() => "its snapshot has keys",
         Content::Seen(seen) if seen.is_saved_at_end => "saved at its shutdown",
         Content::Seen(_) => return None,
     })
@@ -101,12 +103,28 @@ fn utc(unix_s: u64) -> String {
 /// For each shard of which no node has a key.
 pub(super) fn only_in_backups(imported: &Imported<'_>) -> impl Iterator<Item = Sentence> {
     let shards = imported.shards_at_stake().iter();
+    let has_other_file = |copy: &ShardCopy| copy.seen().is_some_and(|seen| seen.has_other_file);
     shards
         .filter(|shard| shard.has_no_key() && shard.copies.iter().any(ShardCopy::is_empty))
+        .filter(move |shard| !shard.copies.iter().any(has_other_file))
         .filter_map(|shard| {
             let slots = describe_slots(&imported.nodes.get(shard.master)?.node.slots.ranges());
             Some(sentence!(
                 "No copy of {slots} has a key. If there were any, only a backup has them."
             ))
         })
+}
+
+/// Until such a file is read, no choice is sure to keep the best copy.
+pub(super) fn unreadable(imported: &Imported<'_>) -> Option<Sentence> {
+    let copies = imported
+        .shards_at_stake()
+        .iter()
+        .flat_map(|shard| &shard.copies);
+    let unread = copies.filter(|copy| copy.seen().is_some_and(|seen| seen.is_unreadable));
+    let names = imported.names(unread.map(|copy| copy.node));
+    (!names.is_empty()).then(|| sentence!(
+        "The files of {} may be the best copy. Look again first, with the redis-check-rdb of that server first in PATH.",
+        Sentence::nodes(names)
+    ))
 }

@@ -59,12 +59,12 @@ impl Diagnosis {
         let is_partial = imported.known.is_partial();
         let damage = damaged_nodes::diagnostics(&cluster).into_iter();
         let damage = damage.map(|(kind, found)| {
-            let step = if kind == damaged_nodes::Kind::Down {
-                node_down::step(imported)
+            let steps = if kind == damaged_nodes::Kind::Down {
+                node_down::steps(imported)
             } else {
-                Some(ask_for_plan(kind.rule().remedy))
+                vec![ask_for_plan(kind.rule().remedy)]
             };
-            step.into_iter().fold(found, Diagnostic::next)
+            steps.into_iter().fold(found, Diagnostic::next)
         });
         let conflicts = conflicts(&cluster)
             .into_iter()
@@ -95,8 +95,13 @@ impl Diagnosis {
             outage = Some(all_alone);
             warnings.clear();
         }
+        let only_files = if outage.is_none() && !is_partial {
+            all_stopped::doubt(imported)
+        } else {
+            None
+        };
         Self {
-            only_files: all_stopped::doubt(imported).filter(|_| outage.is_none() && !is_partial),
+            only_files,
             outage,
             warnings,
             troubles: if_whole(damage.chain(conflicts).collect()),

@@ -5,6 +5,8 @@ use redrill_node::SLOT_COUNT;
 use redrill_reports::diagnostics::{Code, Diagnostic, Sentence, sentence};
 use redrill_sim::checkers::describe_slots;
 
+use redrill_sim::judge::cluster_state::Stop;
+
 use super::cluster::Cluster;
 use super::copies;
 use super::phrases::{down, some_of};
@@ -38,6 +40,7 @@ pub(crate) enum Unless {
     Sync,
     Migration,
     ItPasses,
+    NodesRun,
 }
 
 impl Unless {
@@ -51,6 +54,7 @@ impl Unless {
             Self::Sync => "a replica gets in sync again",
             Self::Migration => "a spare replica migrates from another master",
             Self::ItPasses => "this lasts only a moment",
+            Self::NodesRun => "its nodes do run",
         }
     }
 }
@@ -152,6 +156,7 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
         .consequence(prospect(reasons))
         .cautions(heirs().filter_map(|heir| master_down::missed_writes(imported, heir)))
         .cautions(copies::only_in_backups(imported))
+        .cautions(copies::unreadable(imported))
         .cautions((!holders.is_empty()).then_some(keep));
     Some(Diagnostic {
         impact: Some(impact(imported)),
@@ -164,10 +169,9 @@ pub(crate) fn diagnostic(imported: &Imported<'_>, reasons: &[Reason]) -> Option<
 fn impact(imported: &Imported<'_>) -> Sentence {
     let state = &imported.state;
     let mut failing = imported.unowned_slots();
-    for master in state
-        .owners()
-        .filter(|master| matches!(state.writes(*master), Ok(Err(_))))
-    {
+    // A master that others do not accept still takes the writes that reach it.
+    let refuses = |master: &usize| matches!(state.writes(*master), Ok(Err(stop)) if stop != Stop::NotAccepted);
+    for master in state.owners().filter(refuses) {
         failing.insert_all(&imported.nodes[master].node.slots);
     }
     match failing.len() {

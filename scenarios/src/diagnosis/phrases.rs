@@ -48,6 +48,12 @@ pub(crate) fn down(code: Code, title: impl Into<Sentence>) -> Diagnostic {
 impl RealCluster {
     /// A step whose command lets redrill ask the running cluster.
     pub(crate) fn ask_all(&self, action: &str) -> NextStep {
+        let address = command_line(&[self.address_to_ask()]);
+        NextStep::new(action).command(format!("redrill incident {address}"))
+    }
+
+    /// That of a node which seems to run.
+    pub(crate) fn address_to_ask(&self) -> String {
         let flags = node_line::SILENT.union(NodeFlags::HANDSHAKE);
         let mut running: Vec<_> = self
             .nodes
@@ -56,11 +62,9 @@ impl RealCluster {
             .collect();
         sort_by_key(&mut running, |node| !node.flags.contains(NodeFlags::MYSELF));
         let listed = || running.into_iter().find_map(node_line::reachable);
-        let address = self
-            .asked
+        self.asked
             .clone()
             .or_else(listed)
-            .unwrap_or_else(|| "HOST:PORT".to_owned());
-        NextStep::new(action).command(format!("redrill incident {}", command_line(&[address])))
+            .unwrap_or_else(|| "HOST:PORT".to_owned())
     }
 }

@@ -280,6 +280,7 @@ fn a_master_at_a_new_address_is_met_only_if_it_has_the_keys_of_its_replica() {
     let moved = answer(&asked_without_m2(",fail,noaddr"));
     let position = |words| moved.find(words).expect(&moved);
     assert!(position("--until \"has_no_more_keys_than ") < position("CLUSTER MEET"));
+    assert!(position("confirm 'Save the data") < position("send CLUSTER MEET"));
 }
 
 #[test]

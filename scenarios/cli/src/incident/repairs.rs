@@ -28,21 +28,31 @@ impl Untried<'_> {
 
     /// For a cluster that is not down. It also removes the scripts of an earlier outage.
     pub(super) fn add_remedies(self, found: &mut Found, arguments: &IncidentArguments) {
-        let examined = progress::try_repairs(self.diagnosed.with_remedies(), "incident", None);
+        let examined = progress::try_repairs(self.diagnosed.for_incident(), "incident", None);
         let has_scripts =
             !examined.remedy_scripts().is_empty() || examined.inquiry.script().is_some();
-        let mut remedies;
+        let mut scripts = Scripts::default();
         if arguments.hide_addresses {
-            remedies = examined.remedies(&Scripts::default());
-            hidden::hide(self.cluster, &mut remedies);
             (found.basis).extend(has_scripts.then(|| WITHOUT_SCRIPTS.to_owned()));
         } else {
             let folder = page::folder(arguments, found.incident.as_ref());
             let _lock = has_scripts.then(|| files::lock_folder(&folder));
-            remedies = examined.remedies(&scripts::write_repairs(&examined, &folder));
+            scripts = scripts::write_repairs(&examined, &folder);
         }
-        add_steps(remedies.clone(), &mut found.diagnostics);
-        add_steps(remedies, &mut found.for_json);
+        let mut remedies = examined.remedies(&scripts);
+        let mut of_copies = Vec::from_iter(examined.way(&scripts));
+        if arguments.hide_addresses {
+            hidden::hide(self.cluster, &mut remedies);
+            hidden::hide(self.cluster, &mut of_copies);
+        }
+        for all in [&mut found.diagnostics, &mut found.for_json] {
+            add_steps(&remedies, all);
+            for way in &of_copies {
+                if let Some(own) = find(way, all) {
+                    own.next_steps.clone_from(&way.next_steps);
+                }
+            }
+        }
     }
 
     /// Gives the outage its repairs, and returns all its steps for the terminal.
@@ -53,7 +63,7 @@ impl Untried<'_> {
     ) -> Option<Section> {
         let is_unprinted = arguments.format != Format::Human;
         let headline = is_unprinted.then(|| found.diagnostics[0].title.shown(&found.names));
-        let examined = progress::try_repairs(self.diagnosed, "incident", headline);
+        let examined = progress::try_repairs(self.diagnosed.for_incident(), "incident", headline);
         let has_scripts = !examined.repairs.is_empty() || examined.inquiry.script().is_some();
         let mut outage;
         if arguments.hide_addresses {
@@ -78,18 +88,22 @@ impl Untried<'_> {
     }
 }
 
-/// A remedy without a condition replaces the general advice, which has no commands. So does a whole diagnostic.
-fn add_steps(remedies: Vec<Diagnostic>, all: &mut [Diagnostic]) {
+/// The diagnostic to which these steps belong.
+fn find<'a>(steps: &Diagnostic, all: &'a mut [Diagnostic]) -> Option<&'a mut Diagnostic> {
+    all.iter_mut().find(|found| {
+        found.code == steps.code && steps.nodes.iter().all(|node| found.nodes.contains(node))
+    })
+}
+
+/// A remedy without a condition replaces the general advice, which has no commands.
+fn add_steps(remedies: &[Diagnostic], all: &mut [Diagnostic]) {
     for remedy in remedies {
-        let is_own = |found: &&mut Diagnostic| {
-            found.code == remedy.code && remedy.nodes.iter().all(|node| found.nodes.contains(node))
-        };
-        let Some(own) = all.iter_mut().find(is_own) else {
+        let Some(own) = find(remedy, all) else {
             continue;
         };
-        if !remedy.title.is_empty() || remedy.next_steps.iter().all(|step| step.when.is_none()) {
+        if remedy.next_steps.iter().all(|step| step.when.is_none()) {
             own.next_steps.retain(|step| !step.changes.is_empty());
         }
-        own.next_steps.extend(remedy.next_steps);
+        own.next_steps.extend(remedy.next_steps.iter().cloned());
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
-use redrill::internal::{Material, Scripts};
+use redrill::internal::{Examined, Material, Scripts};
 use redrill::reports::diagnostics::{Diagnostic, codes};
 
 use crate::support::redrill;
@@ -85,20 +85,11 @@ impl Nodes {
     }
 
     /// The steps for an outage and those of the remedies.
-    fn advice(mut self, list: &str) -> String {
-        let given = self.given.clone();
-        let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
-        let cluster = cluster.with_given(&given, &mut self);
-        let cluster = cluster.with_running(&address(1), &mut self);
-        let mut material = Material::default();
-        material.add("files.txt", &self.looks);
-        let mut cluster = material.sort(Some(cluster)).cluster;
-        cluster.tell(&self.keep, &[]).unwrap();
-        let diagnosed = cluster.diagnose(&[]).unwrap().with_remedies();
-        let examined = diagnosed.try_repairs("test", &|_| ());
+    fn advice(self, list: &str) -> String {
+        let examined = self.examine(list);
         let none = Scripts::default();
         let all = examined
-            .outage(&none)
+            .way(&none)
             .into_iter()
             .chain(examined.remedies(&none));
         let steps = all.flat_map(|Diagnostic { next_steps, .. }| next_steps);
@@ -107,6 +98,27 @@ impl Nodes {
             [vec![step.sentence()], step.cautions, step.changes].concat()
         });
         lines.map(|line| line.in_drill() + "\n").collect()
+    }
+
+    /// The steps of the first script.
+    fn script(self, list: &str) -> String {
+        let examined = self.examine(list);
+        let script = examined.repair_scripts().into_iter().next();
+        let script = script.unwrap_or_else(|| panic!("{:?}", examined.way(&Scripts::default())));
+        script.split_once("\nsteps() {").unwrap().1.to_owned()
+    }
+
+    fn examine(mut self, list: &str) -> Examined {
+        let given = self.given.clone();
+        let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
+        let cluster = cluster.with_given(&given, &mut self);
+        let cluster = cluster.with_running(&address(1), &mut self);
+        let mut material = Material::default();
+        material.add("files.txt", &self.looks);
+        let mut cluster = material.sort(Some(cluster)).cluster;
+        cluster.tell(&self.keep, &[]).unwrap();
+        let diagnosed = cluster.diagnose(&[]).unwrap().for_incident();
+        diagnosed.try_repairs("test", &|_| ())
     }
 }
 
@@ -117,6 +129,14 @@ fn advice(list: &str) -> String {
 #[track_caller]
 fn assert_has(text: &str, part: &str) {
     assert!(text.contains(part), "{part}: {text}");
+}
+
+#[track_caller]
+fn assert_in_order(text: &str, parts: &[&str]) {
+    let places = parts
+        .iter()
+        .map(|part| text.find(part).unwrap_or_else(|| panic!("{part}: {text}")));
+    assert!(places.is_sorted(), "{parts:?}: {text}");
 }
 
 #[track_caller]
@@ -393,7 +413,9 @@ fn the_files_of_a_forgotten_master_are_compared_with_those_of_its_dead_replica()
     assert_has(&advice(&[]), "Look at the files of m3 and r3");
     assert_has(&advice(&[700, 800]), "Start the replica r3");
     assert_has(&advice(&[700, 800]), "Promote r3");
-    assert_no_commands(&advice(&[800, 700]), "Then start it");
+    let of_master = advice(&[800, 700]);
+    assert_no_commands(&of_master, "Start the master m3");
+    assert_in_order(&of_master, &["Copy the files of r3", "Start the master m3"]);
     assert!(!advice(&[800, 700]).contains("Keep the master m3"));
 }
 
@@ -403,4 +425,92 @@ fn a_dead_replica_must_not_start_beside_its_master_without_a_nodes_conf() {
     let mut nodes = Nodes::of_masters(&list).with_lone(7, "11000-12000", 1000, &loaded(9, 600, 0));
     nodes.answers.remove(&address(3));
     assert_has(&nodes.advice(&list), "Keep the replica r3 stopped");
+}
+
+/// `INFO` of a replica whose link has been down for ten minutes.
+fn unlinked(history: usize, offset: u64) -> String {
+    format!(
+        "role:slave server_time_usec:1000000000 loading:0 master_link_status:down master_link_down_since_seconds:600 \
+         master_replid:{} master_repl_offset:{offset}",
+        id(history)
+    )
+}
+
+#[test]
+fn a_running_replica_is_saved_before_a_start_in_another_shard_lets_its_sibling_win() {
+    let list = masters("master,fail").replace("master - 0 0 2", "master,fail - 0 0 2")
+        + &line(4, "slave", Some(3), "")
+        + &line(5, "slave", Some(3), "");
+    let mut nodes = Nodes::default()
+        .with(1, &list, 1000, "")
+        .with(4, &list, 900, &unlinked(8, 500))
+        .with(5, &list, 900, &unlinked(9, 500));
+    nodes.keep = vec![id(2), id(4)];
+    assert_in_order(
+        &nodes.script(&list),
+        &["Save the data of the replica 192.0.2.5", "Start 192.0.2.2"],
+    );
+}
+
+#[test]
+fn a_running_replica_with_the_best_copy_replaces_a_master_that_has_restarted_empty() {
+    let list =
+        masters("master") + &line(4, "slave,fail", Some(3), "") + &line(5, "slave", Some(3), "");
+    let restarted = "server_time_usec:1000000000 uptime_in_seconds:50 loading:0";
+    let mut nodes = Nodes::of_masters(&list).with(3, &list, 0, restarted).with(
+        5,
+        &list,
+        300,
+        &unlinked(9, 900),
+    );
+    nodes.looks = format!(
+        "redrill-files {} at=1000 snapshot-keys=100 snapshot-time=900 snapshot-id={} snapshot-offset=500 end\n",
+        id(4),
+        id(9)
+    );
+    assert_in_order(
+        &nodes.script(&list),
+        &["SHUTDOWN SAVE", "has_position", "try CLUSTER FAILOVER"],
+    );
+}
+
+#[test]
+fn the_files_of_a_dead_master_are_saved_before_its_frozen_replica_may_continue() {
+    let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
+    let mut nodes = Nodes::of_masters(&list);
+    nodes.answers.remove(&address(3));
+    nodes.answers.entry(address(4)).or_default().hangs = true;
+    nodes.looks = format!(
+        "redrill-files {} at=1000 slot=10923 aof-time=900 aof-bytes=900 end\n",
+        id(3)
+    );
+    assert_in_order(
+        &nodes.advice(&list),
+        &["Copy the files of m3", "kill -CONT"],
+    );
+}
+
+#[test]
+fn the_files_of_stopped_nodes_are_to_be_copied_only_if_their_shard_has_had_a_failover() {
+    let former = line(4, "master,fail", None, "");
+    for (stopped, to_copy) in [
+        (former.clone(), Some("192.0.2.4:6379 to")),
+        (
+            former + &line(5, "slave,fail", Some(4), ""),
+            Some("192.0.2.4:6379 and 192.0.2.5:6379 to"),
+        ),
+        (line(4, "slave,fail", Some(3), ""), None),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(
+            folder.path().join("nodes.txt"),
+            own(1, &(masters("master") + &stopped)),
+        )
+        .unwrap();
+        let out = redrill(folder.path(), &["incident", "nodes.txt"]).out;
+        match to_copy {
+            Some(nodes) => assert_has(&out, &format!("next: Copy the files of {nodes}")),
+            None => assert!(!out.contains("Copy the files"), "{out}"),
+        }
+    }
 }

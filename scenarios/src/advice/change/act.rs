@@ -6,7 +6,7 @@
 use redrill_node::{NodeId, SlotRange};
 use redrill_reports::diagnostics::{Sentence, sentence};
 
-use super::chore::{Chore, Kind};
+use super::chore::{Chore, Kind, Role};
 use super::pod_act::PodAct;
 use super::step::{Action, Fact, Step, Word, config, words, words_with};
 use crate::drill::written::NewStep;
@@ -377,16 +377,15 @@ impl Work {
     /// `None` for chores, which have a sentence each.
     pub(crate) fn sentence(&self, name: &str, port: u16) -> Option<Sentence> {
         let node = Sentence::node(name);
+        let as_chore = |kind, role| Some(Chore::of(kind, [name])?.sentence(&|_| role) + ".");
         Some(match self {
-            Self::Start => sentence!("Start {} as you always do, with its files.", node),
-            Self::StartFrom { appendonly: true } => sentence!(
-                "Start {} with its files and with appendonly yes, so that it loads its append-only file.",
-                node
-            ),
-            Self::StartFrom { appendonly: false } => sentence!(
-                "Start {} with its files and with appendonly no, so that it loads its snapshot.",
-                node
-            ),
+            Self::Start => as_chore(Kind::Start { appendonly: None }, None)?,
+            Self::StartFrom { appendonly } => as_chore(
+                Kind::Start {
+                    appendonly: Some(*appendonly),
+                },
+                None,
+            )?,
             Self::Find => sentence!("Find the address at which {} runs now.", node),
             Self::Reconnect => sentence!(
                 "Find in the log of {} why it does not sync, and remove the cause.",
@@ -398,7 +397,7 @@ impl Work {
             ),
             Self::Keep { sentence, .. } => sentence.clone(),
             Self::Stop { saves, .. } => {
-                Chore::of(Kind::StopMaster { saves: *saves }, [name])?.sentence(&|_| true) + "."
+                as_chore(Kind::StopMaster { saves: *saves }, Some(Role::Master))?
             }
             Self::Chores { .. } => return None,
             Self::RestartWith(setting) => sentence!(

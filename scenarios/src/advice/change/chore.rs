@@ -1,8 +1,12 @@
 //! The work around a repair that only a person can do, and its words. A result and its script say the same sentence.
 
-use redrill_reports::diagnostics::{Sentence, sentence};
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::act::Setting;
+use crate::import::facts::imported::Imported;
+
+/// Each node has its own folder, on its own host.
+pub(crate) const COPY: &str = "cp -a DATA_FOLDER NEW_FOLDER   # for each node, on its host";
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Chore {
@@ -41,6 +45,23 @@ pub(crate) enum Kind {
     MatchAppendonly(bool),
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Master,
+    Replica,
+}
+
+impl Role {
+    /// `None` for a node without a shard.
+    pub(crate) const fn of(has_slots: bool, has_master: bool) -> Option<Self> {
+        match (has_slots, has_master) {
+            (_, true) => Some(Self::Replica),
+            (true, false) => Some(Self::Master),
+            (false, false) => None,
+        }
+    }
+}
+
 impl Chore {
     /// Whether each second counts, because a node could start or be copied meanwhile.
     pub(crate) const fn is_urgent(&self) -> bool {
@@ -57,20 +78,38 @@ impl Chore {
     }
 
     /// Addresses look alike, so it says the roles too.
-    fn subject(&self, is_master: &dyn Fn(&str) -> bool) -> Sentence {
-        let (masters, replicas): (Vec<&String>, Vec<&String>) =
-            self.nodes.iter().partition(|node| is_master(node));
-        let groups = [("master", masters), ("replica", replicas)].into_iter();
-        Sentence::list(groups.filter_map(|(role, nodes)| match nodes.len() {
-            0 => None,
-            1 => Some(sentence!("the {role} {}", Sentence::nodes(nodes))),
-            _ => Some(sentence!("the {role}s {}", Sentence::nodes(nodes))),
-        }))
+    fn subject(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> Sentence {
+        let groups = [Some(Role::Master), Some(Role::Replica), None].map(|role| {
+            let nodes = Vec::from_iter(self.nodes.iter().filter(|node| role_of(node) == role));
+            let article = match (role, nodes.len()) {
+                (_, 0) => return None,
+                (Some(Role::Master), 1) => "the master ",
+                (Some(Role::Master), _) => "the masters ",
+                (Some(Role::Replica), 1) => "the replica ",
+                (Some(Role::Replica), _) => "the replicas ",
+                (None, _) => "",
+            };
+            Some(sentence!("{article}{}", Sentence::nodes(nodes)))
+        });
+        Sentence::list(groups.into_iter().flatten())
+    }
+
+    /// As a step that needs no script.
+    pub(crate) fn step(&self, imported: &Imported<'_>) -> NextStep {
+        let step = NextStep::new(self.sentence(&|name| {
+            let named = imported.nodes.iter().find(|named| named.name == name)?;
+            Role::of(named.owns_slots(), named.master.is_some())
+        }));
+        if matches!(self.kind, Kind::SaveFiles | Kind::SaveMemory) {
+            step.command(COPY)
+        } else {
+            step
+        }
     }
 
     /// Without its last full stop.
-    pub(crate) fn sentence(&self, is_master: &dyn Fn(&str) -> bool) -> Sentence {
-        let (who, names) = (self.subject(is_master), Sentence::nodes(&self.nodes));
+    pub(crate) fn sentence(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> Sentence {
+        let (who, names) = (self.subject(role_of), Sentence::nodes(&self.nodes));
         let is_one = self.nodes.len() == 1;
         let its = if is_one { "its" } else { "their" };
         match &self.kind {
@@ -96,7 +135,10 @@ impl Chore {
                 who
             ),
             Kind::SaveMemory => {
-                sentence!("Save the data of {}, which the next step overwrites", who)
+                sentence!(
+                    "Save the data of {}, which the next step overwrites: send SAVE, and copy the folder",
+                    who
+                )
             }
             Kind::SaveFiles => sentence!(
                 "Copy the files of {} to a safe place: they may have writes that no other copy has",
@@ -128,7 +170,7 @@ impl Chore {
                 names
             ),
             Kind::MatchAppendonly(true) => sentence!(
-                "Put appendonly yes into the redis.conf of {}. Otherwise a restart ignores the append-only file",
+                "Make sure that the redis.conf of {} has appendonly yes. Otherwise a restart ignores the append-only file",
                 names
             ),
         }

@@ -8,10 +8,14 @@ use indexmap::IndexSet;
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::chore::{Chore, Kind};
+use super::step::{Fact, Step};
 use super::{Act, Change, Task, Work};
 
 /// People skip a longer list.
 const MOST_CAUTIONS: usize = 2;
+
+/// The place before all tasks.
+const BEGINNING: usize = 0;
 
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Stakes {
@@ -69,8 +73,15 @@ impl Task {
         self.nodes.iter().any(|own| own == node) && self.acts.iter().any(is_meant)
     }
 
-    fn only_waits(&self) -> bool {
-        self.acts.iter().all(|act| matches!(act, Act::Wait(_)))
+    fn may_overwrite(&self) -> bool {
+        let mut nodes = self.nodes.iter();
+        nodes.any(|node| self.acts.iter().any(|act| act.may_overwrite(node)))
+    }
+
+    fn only_checks(&self) -> bool {
+        self.acts
+            .iter()
+            .all(|act| matches!(act, Act::Wait(_)) && !act.awaits_master())
     }
 }
 
@@ -79,30 +90,27 @@ impl Act {
         matches!(self, Self::ByHand(Work::Start | Work::StartFrom { .. }))
     }
 
-    /// A start counts, because a replica may win its election by itself.
-    const fn may_overwrite(&self) -> bool {
-        !matches!(
-            self,
-            Self::Wait(_)
-                | Self::Set { .. }
-                | Self::Sleep { .. }
-                | Self::ByHand(Work::Find | Work::Chores { .. } | Work::Stop { .. })
-        )
+    /// A node overwrites its replicas as soon as it has loaded its files, or has won an election.
+    const fn awaits_master(&self) -> bool {
+        matches!(self, Self::Wait(Fact::HasLoaded | Fact::IsMaster))
+    }
+
+    /// Each change counts that can bring the quorum back.
+    fn may_overwrite(&self, node: &str) -> bool {
+        let changes = |step: &Step| step.action.changes_cluster();
+        !matches!(self, Self::Set { .. }) && self.steps(node).iter().any(changes)
     }
 }
 
 impl Change {
-    /// Puts the save of running nodes right before the first act of `heir` that can overwrite them. Without an heir, or
-    /// such an act, that is the first one of any node.
+    /// Puts the save of running nodes right before the start of `heir`. One that runs may be elected or found after the act
+    /// of any node, so the save then comes before the first one.
     pub(crate) fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
-        let mut tasks = self.tasks.iter();
-        let own = heir.and_then(|heir| {
-            tasks
-                .clone()
-                .position(|task| task.has(heir, Act::may_overwrite))
-        });
-        let first = || tasks.position(|task| task.acts.iter().any(Act::may_overwrite));
-        let place = own.or_else(first).unwrap_or(0);
+        let tasks = || self.tasks.iter();
+        let start = heir.and_then(|heir| tasks().position(|task| task.has(heir, Act::is_start)));
+        let awaits_heir = |task: &Task| heir.is_some_and(|heir| task.has(heir, Act::awaits_master));
+        let first = || tasks().position(|task| task.may_overwrite() || awaits_heir(task));
+        let place = start.or_else(first).unwrap_or(BEGINNING);
         self.insert_chores(place, Vec::from_iter(save), true);
     }
 
@@ -110,10 +118,10 @@ impl Change {
     fn insert_chores(&mut self, place: usize, mut new: Vec<Chore>, confirms: bool) {
         let next = self.tasks[place..]
             .iter()
-            .position(|task| !task.only_waits());
+            .position(|task| !task.only_checks());
         let earlier = self.tasks[..place]
             .iter()
-            .rposition(|task| !task.only_waits());
+            .rposition(|task| !task.only_checks());
         for (index, is_later) in [(earlier, false), (next.map(|next| place + next), true)] {
             let acts = index.map(|index| &mut self.tasks[index].acts[..]);
             if let Some(
@@ -170,7 +178,7 @@ impl Change {
         ];
         let confirms =
             !(unsaved.is_empty() && stakes.to_kill.is_empty() && stakes.displaced.is_empty());
-        self.insert_chores(0, first.into_iter().flatten().collect(), confirms);
+        self.insert_chores(BEGINNING, first.into_iter().flatten().collect(), confirms);
         let last = [
             Chore::of(Kind::SaveFiles, &unsaved),
             Chore::of(Kind::Release, stopped.difference(&stakes.forgotten)),

@@ -11,6 +11,7 @@ use super::act::Work;
 use super::durations::{copy_us, gossip_s, replacement_us};
 use super::pod_act::PodAct;
 use crate::drill::written::NewStep;
+use crate::import::facts::copies::Count;
 use crate::import::read::look::Position;
 
 /// The size of a shard is often unknown, and people need time too.
@@ -42,7 +43,7 @@ pub(crate) enum Action {
     },
     /// Prints its number of keys, and fails if that is far below the one in the table of copies.
     CompareKeys {
-        in_table: Option<u64>,
+        in_table: Option<Count>,
     },
     Pod(PodAct),
     ByHand(Work),
@@ -322,6 +323,18 @@ impl Check {
 }
 
 impl Action {
+    pub(crate) const fn changes_cluster(&self) -> bool {
+        match self {
+            Self::None
+            | Self::Sleep { .. }
+            | Self::CompareKeys { .. }
+            | Self::ByHand(Work::Find | Work::Chores { .. }) => false,
+            Self::Send(_) | Self::Try(_) | Self::Import { .. } | Self::Pod(_) | Self::ByHand(_) => {
+                true
+            }
+        }
+    }
+
     /// Empty if it sends none.
     pub(crate) fn command(&self) -> &[Word] {
         match self {

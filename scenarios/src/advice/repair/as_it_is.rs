@@ -58,8 +58,10 @@ impl AsItIs {
 
     /// Why it is down. It names no cause that the simulation has only assumed.
     pub(crate) fn cause(&self) -> Option<Sentence> {
-        let cause = self.trial.dead_end(&self.idle.layout.real_names);
-        cause.filter(|_| !self.has_stranger())
+        if self.has_stranger() {
+            return None;
+        }
+        self.trial.dead_end(&self.idle.layout.real_names)
     }
 
     /// That it is down, as a sentence.
@@ -126,7 +128,7 @@ impl AsItIs {
         };
         let repair = patient.repair_with(&sick.trial, Some(restores));
         let repair = repair.ok_or("no commands let all slots take writes")?;
-        let change = restore::finish(layout, &restores.shards, repair.change);
+        let change = restore::finish(layout, restores, repair.change);
         tried(&without_false_marks(layout)?, change, when)
     }
 
@@ -174,7 +176,7 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
             }
         }
     });
-    let layout = layout.ok()?;
+    let layout = without_false_marks(&layout.ok()?).ok()?;
     let when = sentence!(
         "{} can be found at a new address",
         Sentence::nodes(layout.names(moved))

@@ -4,11 +4,12 @@
 
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
+use super::inquiry::ask_with;
 use crate::advice::change::Work;
 use crate::advice::rules::restore::{Appendonly, Fate, Heir, Restore, Restores};
 use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
-use crate::import::facts::copies::{Content, Holder, Place, Shard, ShardCopy};
+use crate::import::facts::copies::{Holder, Place, Shard, ShardCopy};
 use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::lost_nodes::is_forgotten;
@@ -85,19 +86,13 @@ impl<'a> Chosen<'a> {
             (self.absent(true), "came back without its nodes.conf"),
         ];
         let each = cases.into_iter().filter_map(|(nodes, fate)| {
-            let (subject, option) = match nodes[..] {
+            let subject = match nodes[..] {
                 [] => return None,
-                [one] if self.imported.is_master(one) => ("that master", Sentence::node(one)),
-                [one] => ("that replica", Sentence::node(one)),
-                _ => ("one of these nodes", "NODE".into()),
+                [one] if self.imported.is_master(one) => "that master",
+                [_] => "that replica",
+                _ => "one of these nodes",
             };
-            Some(NextStep {
-                when: Some(sentence!("{subject} {fate}")),
-                ..NextStep::new(sentence!(
-                    "Ask `redrill incident` again with --gone {}",
-                    option
-                ))
-            })
+            Some(ask_with("--gone", &nodes, sentence!("{subject} {fate}")))
         });
         each.collect()
     }
@@ -133,6 +128,7 @@ impl<'a> Chosen<'a> {
         Some(Restores {
             shards: shards.collect::<Option<_>>()?,
             lacks_votes: self.are_masters_apart(),
+            has_gaps: !self.imported.unowned_slots().is_empty(),
         })
     }
 
@@ -152,14 +148,17 @@ impl<'a> Chosen<'a> {
             None => None,
         };
         let gives_up = heir.as_ref().is_none_or(|heir| !heir.may_have_keys);
-        let unplaced = imported.unplaced().chain(imported.of_foreign_history());
-        let unplaced = unplaced.filter(|_| gives_up);
-        let at_risk = kept.at_risk.iter().copied().chain(unplaced);
+        let mut at_risk = kept.at_risk.clone();
+        if gives_up {
+            at_risk.extend(imported.unplaced().chain(imported.of_foreign_history()));
+        }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
         let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
         // An empty one may follow a wiped master, whose pings raise its offset.
+        let is_settled = shard.has_restarted && is_heir(shard.master);
         let contained = others().filter(|copy| {
             copy.runs()
+                && !is_settled
                 && !copy.is_master()
                 && !copy.is_empty()
                 && !kept.at_risk.contains(&copy.node)
@@ -168,15 +167,10 @@ impl<'a> Chosen<'a> {
             self.in_layout(layout, copy.node)
                 .zip(copy.seen()?.position.clone())
         });
-        let stopped = others().filter(|copy| {
-            // A master that cannot start as it was may still start empty.
-            let may_start = copy.content != Content::Gone || copy.is_master();
-            let is_down = !copy.runs() && !copy.is_loading && !imported.is_displaced(copy.node);
-            is_down && may_start || copy.is_master() && shard.has_restarted
-        });
+        let stopped = others()
+            .filter(|copy| imported.may_start(copy) || copy.is_master() && shard.has_restarted);
         let rivals = imported.state.replicas_of(shard.master).filter(|replica| {
             let is_unfit = matches!(imported.state.members[*replica].unfit(), Ok(Some(_)));
-            let is_settled = shard.has_restarted && is_heir(shard.master);
             !(is_heir(*replica) || imported.nodes[*replica].is_lost || is_unfit || is_settled)
         });
         let find = |node: usize| self.in_layout(layout, node);
@@ -185,9 +179,13 @@ impl<'a> Chosen<'a> {
             fate: self.fate(shard),
             heir,
             stopped: stopped.filter_map(|copy| find(copy.node)).collect(),
-            at_risk: at_risk.filter_map(find).collect(),
+            at_risk: at_risk.into_iter().filter_map(find).collect(),
             loading: others()
                 .filter(|copy| copy.is_loading)
+                .filter_map(|copy| find(copy.node))
+                .collect(),
+            empty: others()
+                .filter(|copy| copy.is_empty())
                 .filter_map(|copy| find(copy.node))
                 .collect(),
             contained: contained.collect(),
@@ -195,13 +193,12 @@ impl<'a> Chosen<'a> {
         })
     }
 
-    pub(super) fn fate(&self, shard: &Shard) -> Fate {
+    fn fate(&self, shard: &Shard) -> Fate {
         let Imported { nodes, known, .. } = self.imported;
         match shard.of_listed_master() {
             Some(master) if shard.has_restarted => Fate::Restarted {
                 is_empty: master.is_empty(),
-                needs_save: !master.is_empty()
-                    && (shard.is_served || master.place == Place::Memory),
+                appends: self.imported.appends(shard.master),
             },
             Some(master) if master.is_loading => Fate::Loading,
             _ if self.imported.is_displaced(shard.master) => Fate::Displaced {
@@ -227,16 +224,19 @@ impl<'a> Chosen<'a> {
             _ if self.imported.is_displaced(copy.node) => Some(Work::Find),
             _ => Some(Work::Start),
         };
-        let position = copy.seen().and_then(|seen| seen.position.clone());
         // A former master starts as one, and draws a new replication id.
         let keeps_id = copy.runs() || copy.holder == Holder::Other;
+        let position = match copy.seen() {
+            Some(seen) if keeps_id => seen.position.clone(),
+            Some(_) | None => None,
+        };
         Some(Heir {
             node: self.in_layout(layout, copy.node)?,
             start,
             is_loading: copy.is_loading,
             may_have_keys: !copy.is_empty(),
-            keys: copy.seen().and_then(|seen| seen.keys),
-            position: position.filter(|_| keeps_id),
+            count: copy.count(),
+            position,
             appendonly: self.appendonly(copy),
         })
     }

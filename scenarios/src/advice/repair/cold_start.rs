@@ -7,7 +7,8 @@ use redrill_reports::diagnostics::NextStep;
 
 use super::chosen::Chosen;
 use crate::advice::change::chore::{Chore, Kind};
-use crate::advice::rules::restore::{Appendonly, Fate};
+use crate::advice::rules::restore::Appendonly;
+use crate::import::facts::copies::{Place, Shard};
 use crate::import::facts::imported::Imported;
 
 const ASK_AGAIN: &str = "Ask redrill again, with the address of one of these nodes and the same look at the files. It then \
@@ -16,31 +17,24 @@ const ASK_AGAIN: &str = "Ask redrill again, with the address of one of these nod
 /// `None` if some node can go on running.
 pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<NextStep>> {
     let must_stop = |node: usize| chosen.to_stop().any(|shard| shard.master == node);
-    let all = 0..imported.nodes.len();
-    let is_cold = all
-        .clone()
-        .all(|node| imported.nodes[node].is_lost || must_stop(node));
+    let is_cold =
+        (0..imported.nodes.len()).all(|node| imported.nodes[node].is_lost || must_stop(node));
     if !is_cold || chosen.heirs().next().is_none() {
         return None;
     }
-    let held = all.filter(|node| {
-        let named = &imported.nodes[*node];
-        let is_heir = chosen.heirs().any(|copy| copy.node == *node);
-        named.is_lost && !is_heir && !imported.known.told.is_gone(named.node.id)
-    });
+    let is_heir = |node: usize| chosen.heirs().any(|copy| copy.node == node);
+    let copies = chosen.shards.iter().flat_map(|(shard, _)| &shard.copies);
+    let held = copies
+        .filter(|copy| imported.may_start(copy))
+        .map(|copy| copy.node);
+    let mut held: Vec<usize> = held
+        .chain(imported.unplaced())
+        .filter(|node| !is_heir(*node))
+        .collect();
+    held.sort_unstable();
     let mut chores = Vec::from_iter(Chore::of(Kind::Hold, imported.names(held)));
     for shard in chosen.to_stop() {
-        let saves = matches!(
-            chosen.fate(shard),
-            Fate::Restarted {
-                needs_save: true,
-                ..
-            }
-        );
-        chores.extend(Chore::of(
-            Kind::StopMaster { saves },
-            imported.names([shard.master]),
-        ));
+        chores.extend(stop(imported, shard));
     }
     for appendonly in [None, Some(false), Some(true)] {
         let heirs = chosen
@@ -51,19 +45,32 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
             imported.names(heirs.map(|copy| copy.node)),
         ));
     }
-    for value in [false, true] {
-        let heirs = chosen.heirs().filter(|copy| match chosen.appendonly(copy) {
-            Some(Appendonly::MustBeOn) => !value,
-            Some(Appendonly::Check(own)) => own == value,
-            None => false,
+    for kind in [false, true].map(Kind::MatchAppendonly) {
+        let heirs = chosen.heirs().filter(|copy| {
+            chosen.appendonly(copy).map(Appendonly::by_hand).as_ref() == Some(&kind)
         });
-        chores.extend(Chore::of(
-            Kind::MatchAppendonly(value),
-            imported.names(heirs.map(|copy| copy.node)),
-        ));
+        let names = imported.names(heirs.map(|copy| copy.node));
+        chores.extend(Chore::of(kind, names));
     }
-    let steps = chores
-        .iter()
-        .map(|chore| NextStep::new(chore.sentence(&|name| imported.is_master(name))));
+    let steps = chores.iter().map(|chore| chore.step(imported));
     Some(steps.chain([NextStep::new(ASK_AGAIN)]).collect())
+}
+
+/// A save gives its snapshot a new replication id, which the next answer could not compare. So only a master that may have
+/// taken writes saves. The look does not have those, so its files are copied at once.
+fn stop(imported: &Imported<'_>, shard: &Shard) -> impl Iterator<Item = Chore> {
+    let has_changed = shard
+        .of_listed_master()
+        .is_some_and(|master| master.place == Place::Memory);
+    let may_have_writes = shard.is_served || has_changed;
+    let saves = may_have_writes && !imported.appends(shard.master);
+    let kinds = [
+        Some(Kind::StopMaster { saves }),
+        may_have_writes.then_some(Kind::SaveFiles),
+    ];
+    let name = imported.any_name(shard.master);
+    kinds
+        .into_iter()
+        .flatten()
+        .filter_map(move |kind| Chore::of(kind, [name]))
 }

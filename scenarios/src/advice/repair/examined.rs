@@ -24,7 +24,7 @@ use crate::released::import::ImportedDrill;
 pub struct Diagnosed<'a> {
     imported: Imported<'a>,
     pub diagnosis: Diagnosis,
-    wants_remedies: bool,
+    is_for_incident: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -57,7 +57,7 @@ impl RealCluster {
         Ok(Diagnosed {
             imported,
             diagnosis,
-            wants_remedies: false,
+            is_for_incident: false,
         })
     }
 
@@ -68,10 +68,10 @@ impl RealCluster {
 }
 
 impl Diagnosed<'_> {
-    /// Lets [`Self::try_repairs`] also try the remedies of a cluster that is not down.
+    /// Lets [`Self::try_repairs`] also try the remedies of a cluster that is not down, and no steps for the drill.
     #[must_use]
-    pub const fn with_remedies(mut self) -> Self {
-        self.wants_remedies = true;
+    pub const fn for_incident(mut self) -> Self {
+        self.is_for_incident = true;
         self
     }
 
@@ -80,7 +80,7 @@ impl Diagnosed<'_> {
         let Self {
             imported,
             diagnosis,
-            wants_remedies,
+            is_for_incident,
         } = self;
         // The drill has the notes about pods without a title.
         let warnings = diagnosis
@@ -104,9 +104,12 @@ impl Diagnosed<'_> {
                 of_real_cluster::tried(&imported, &diagnosis, &text, progress),
             ),
         };
-        let remedies =
-            wants_remedies.then(|| remedies::find(&imported, &diagnosis, &text, progress));
-        text.extend(tried.steps.as_deref());
+        let mut remedies = Vec::new();
+        if !is_for_incident {
+            text.extend(tried.drill_steps(&imported));
+        } else {
+            remedies = remedies::find(&imported, &diagnosis, &text, progress);
+        }
         let problems = problem_text(&diagnosis, &tried).into_iter().collect();
         Examined {
             diagnosis,
@@ -118,7 +121,7 @@ impl Diagnosed<'_> {
             inquiry: tried.inquiry,
             repairs: tried.repairs,
             further: tried.further,
-            remedies: remedies.unwrap_or_default(),
+            remedies,
             while_up,
         }
     }
@@ -151,8 +154,7 @@ impl Examined {
                 .nodes([node])
                 .next(repair.step(scripts.remedies.get(index).map(PathBuf::as_path)))
         });
-        let of_copies = self.way(scripts).filter(|_| self.while_up.is_some());
-        each.chain(of_copies).collect()
+        each.collect()
     }
 
     fn next_steps(&self, scripts: &Scripts) -> Vec<NextStep> {
@@ -173,18 +175,21 @@ impl Examined {
     /// Why the cluster is down, with the way out.
     #[must_use]
     pub fn outage(&self, scripts: &Scripts) -> Option<Diagnostic> {
-        self.diagnosis.outage.as_ref()?;
-        self.way(scripts)
+        Some(self.with_steps(self.diagnosis.outage.as_ref()?, scripts))
     }
 
     /// The outage, or else the copies that a start could overwrite, with what to do.
     #[must_use]
     pub fn way(&self, scripts: &Scripts) -> Option<Diagnostic> {
         let found = self.diagnosis.outage.as_ref().or(self.while_up.as_ref())?;
-        Some(Diagnostic {
+        Some(self.with_steps(found, scripts))
+    }
+
+    fn with_steps(&self, found: &Diagnostic, scripts: &Scripts) -> Diagnostic {
+        Diagnostic {
             next_steps: self.next_steps(scripts),
             ..found.clone()
-        })
+        }
     }
 }
 

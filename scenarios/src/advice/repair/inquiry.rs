@@ -6,9 +6,10 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
 use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::rules::unowned_slots;
 use crate::diagnosis::phrases::some_of;
-use crate::import::facts::copies::choice::Choice;
-use crate::import::facts::copies::{Content, Place, Shard, ShardCopy};
+use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::import::facts::copies::{Content, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::read::look;
 
@@ -27,6 +28,8 @@ pub struct Inquiry {
     steps: Vec<NextStep>,
     /// For a node that may be in no list.
     pub of_unlisted: Option<NextStep>,
+    /// Whether some copy is still to be seen.
+    lacks_evidence: bool,
 }
 
 #[derive(Default)]
@@ -43,38 +46,35 @@ impl Open {
     fn of(imported: &Imported<'_>) -> Self {
         let mut open = Self::default();
         for shard in imported.shards_at_stake() {
-            open.add_choice(imported, shard);
-            let heir = shard.kept().and_then(|kept| Some(kept.copy?.node));
-            let stopped = shard.copies.iter().filter(|copy| {
-                !copy.runs()
-                    && !copy.is_loading
-                    && copy.content != Content::Gone
-                    && !imported.is_displaced(copy.node)
-                    && Some(copy.node) != heir
-            });
+            let choice = shard.choice();
+            let heir = choice
+                .kept()
+                .and_then(|kept| Some(kept.copy.as_ref()?.node));
+            let stopped = shard
+                .copies
+                .iter()
+                .filter(|copy| imported.may_start(copy) && Some(copy.node) != heir);
             open.not_to_start.extend(stopped.map(|copy| copy.node));
-            let loading = shard.of_listed_master().filter(|master| master.is_loading);
-            open.loading_masters.extend(
-                loading
-                    .filter(|_| shard.kept().is_none())
-                    .map(|master| master.node),
-            );
+            if choice.kept().is_none() {
+                let loading = shard.of_listed_master().filter(|master| master.is_loading);
+                open.loading_masters
+                    .extend(loading.map(|master| master.node));
+            }
+            open.add_choice(imported, shard, choice);
         }
         open.files.extend(imported.may_have_last_copy());
         open
     }
 
-    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard) {
+    fn add_choice(&mut self, imported: &Imported<'_>, shard: &Shard, choice: Choice) {
         let names = |nodes: [usize; 2]| Sentence::nodes(imported.names(nodes));
         let unordered = sentence!(
             "Nothing shows which copy of the shard of {} is the newest",
             Sentence::node(imported.any_name(shard.master))
         );
-        let why = match shard.choice() {
+        let why = match choice {
             Choice::Keep(kept) => {
-                let start = kept
-                    .copy
-                    .and_then(|copy| start_of_forgotten(imported, &copy));
+                let start = start_of_forgotten(imported, &kept);
                 return self.by_hand.extend(start.into_iter().flatten());
             }
             Choice::Look(mut copies) => {
@@ -125,7 +125,7 @@ impl Open {
             Kind::Hold,
             imported.names(self.not_to_start.iter().copied()),
         );
-        let hold = hold.map(|chore| chore.sentence(&|name| imported.is_master(name)));
+        let hold = hold.map(|chore| chore.step(imported));
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
             sentence!(
@@ -133,7 +133,23 @@ impl Open {
                 some_of(&loading)
             )
         });
-        kill.into_iter().chain(hold).map(NextStep::new).collect()
+        let mut steps: Vec<NextStep> = kill.into_iter().map(NextStep::new).chain(hold).collect();
+        if self.waits_for_silent(imported) {
+            let save = Chore::of(
+                Kind::SaveFiles,
+                imported.names(self.not_to_start.iter().copied()),
+            );
+            steps.extend(save.map(|chore| chore.step(imported)));
+        }
+        steps
+    }
+
+    /// Whether only the answers of nodes that run are missing, although we have asked them.
+    fn waits_for_silent(&self, imported: &Imported<'_>) -> bool {
+        !self.silent.is_empty()
+            && !self.asks_nodes(imported)
+            && self.syncing.is_empty()
+            && self.files.is_empty()
     }
 
     /// What the running nodes say often makes a look at files needless.
@@ -155,7 +171,8 @@ impl Open {
             look_at(&names(&self.files))
         } else if !self.silent.is_empty() {
             NextStep::new(sentence!(
-                "Find out why INFO gets no answer from {}, and ask again",
+                "Get an answer to INFO from {}, and ask again. A stopped process needs kill -CONT. It may then take over, \
+                 whatever its data are",
                 names(&self.silent)
             ))
         } else {
@@ -164,37 +181,60 @@ impl Open {
     }
 }
 
+/// The step for the case `when`. The option is for one of these nodes.
+pub(super) fn ask_with(option: &str, nodes: &[&str], when: Sentence) -> NextStep {
+    let node = match nodes {
+        [one] => Sentence::node(one),
+        _ => "NODE".into(),
+    };
+    NextStep {
+        when: Some(when),
+        ..NextStep::new(sentence!(
+            "Ask `redrill incident` again with {option} {}",
+            node
+        ))
+    }
+}
+
 fn look_at(nodes: &Sentence) -> NextStep {
     NextStep::new(sentence!(
-        "Look at the files of {}, on the host of each. Then give files.txt to `redrill incident` too",
+        "Look at the files of {}, on the host that has them. Then give files.txt to `redrill incident` too",
         nodes
     ))
 }
 
 /// No list has the address of this master, so no script can wait for it.
-fn start_of_forgotten(imported: &Imported<'_>, kept: &ShardCopy) -> Option<[NextStep; 2]> {
+fn start_of_forgotten(imported: &Imported<'_>, kept: &Kept) -> Option<Vec<NextStep>> {
+    let copy = kept.copy.as_ref()?;
     let named = imported
         .nodes
-        .get(kept.node)
+        .get(copy.node)
         .filter(|named| named.is_added)?;
+    let is_stopped = |node: &usize| imported.nodes.get(*node).is_some_and(|named| named.is_lost);
+    let (stopped, running): (Vec<usize>, Vec<usize>) =
+        kept.at_risk.iter().copied().partition(is_stopped);
+    let appendonly = copy.needs_appendonly();
+    let chores = [
+        Chore::of(Kind::SaveFiles, imported.names(stopped)),
+        Chore::of(Kind::SaveMemory, imported.names(running)),
+        Chore::of(Kind::Start { appendonly }, [&named.name]),
+    ];
+    let mut steps: Vec<NextStep> = chores
+        .iter()
+        .flatten()
+        .map(|chore| chore.step(imported))
+        .collect();
     let name = Sentence::node(&named.name);
-    let how = match kept.place {
-        Place::Snapshot => " with appendonly no",
-        Place::AppendOnlyFile => " with appendonly yes",
-        Place::Files | Place::Memory | Place::LoadedFiles => "",
-    };
-    let start = sentence!(
-        "Save the data of the replicas of {}. Then start it{how}, and give `redrill incident` its address too",
+    steps.push(NextStep::new(sentence!(
+        "Ask redrill again, with the address of {} too",
         name
-    );
-    let otherwise = NextStep {
-        when: Some(sentence!("{} cannot start", name)),
-        ..NextStep::new(sentence!(
-            "Ask `redrill incident` again with --gone {}",
-            name
-        ))
-    };
-    Some([NextStep::new(start), otherwise])
+    )));
+    steps.push(ask_with(
+        "--gone",
+        &[&named.name],
+        sentence!("{} cannot start", name),
+    ));
+    Some(steps)
 }
 
 /// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
@@ -244,19 +284,30 @@ impl Inquiry {
         }
         let asks_nodes = open.asks_nodes(imported);
         let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
+        let lacks_evidence = !steps.is_empty();
         steps.extend(open.by_hand.clone());
         let first = if steps.is_empty() {
-            Vec::from_iter(save_unlisted(imported))
+            save_unlisted(imported)
+                .into_iter()
+                .chain(unowned_slots::if_forgotten(imported))
+                .collect()
         } else {
             open.precautions(imported)
         };
-        let files = imported.names(open.files).into_iter();
+        if asks_nodes {
+            open.files.clear();
+        }
         Self {
-            files_of: files.filter(|_| !asks_nodes).map(str::to_owned).collect(),
+            files_of: imported
+                .names(open.files)
+                .into_iter()
+                .map(str::to_owned)
+                .collect(),
             asks_nodes,
             first,
             steps,
             of_unlisted: of_unlisted(imported),
+            lacks_evidence,
         }
     }
 
@@ -298,7 +349,7 @@ impl Inquiry {
 
     /// For those who cannot look.
     pub(super) fn shortcut(&self) -> Option<NextStep> {
-        (self.asks_nodes || !self.files_of.is_empty()).then(|| NextStep {
+        self.lacks_evidence.then(|| NextStep {
             when: Some("a node cannot start, or you cannot wait".into()),
             ..NextStep::new("Ask `redrill incident` again with --gone NODE, or with --keep NODE")
         })

@@ -4,7 +4,7 @@ use redrill_reports::diagnostics::{NextStep, sentence};
 
 use super::as_it_is::{Remedy, meet_at_new_addresses};
 use crate::drill::Condition;
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::read::node_line;
 use crate::layout::Layout;
 
@@ -38,11 +38,17 @@ fn silent(imported: &Imported<'_>, layout: &Layout) -> Option<Vec<usize>> {
 
 /// That of the only node that answers, if it has a new one.
 fn old_address(imported: &Imported<'_>) -> Option<String> {
+    let only = only_running(imported)?;
+    imported.new_ip(only)?;
+    Some(node_line::address(&only.node))
+}
+
+fn only_running<'a>(imported: &'a Imported<'_>) -> Option<&'a NamedNode> {
     let mut running = imported.nodes.iter().filter(|named| !named.is_lost);
-    let only = running.next().filter(|_| running.next().is_none())?;
-    imported
-        .new_ip(only)
-        .map(|_| node_line::address(&only.node))
+    match (running.next(), running.next()) {
+        (Some(only), None) => Some(only),
+        _ => None,
+    }
 }
 
 /// For a node that may only have a second address.
@@ -58,8 +64,8 @@ pub(super) fn if_not(imported: &Imported<'_>) -> Option<NextStep> {
 
 /// We suspect new addresses if only one node answers.
 pub(super) fn if_so(imported: &Imported<'_>) -> Option<NextStep> {
-    let running = imported.nodes.iter().filter(|named| !named.is_lost).count();
-    (running == 1 && imported.nodes.len() > 2).then(|| NextStep {
+    only_running(imported)?;
+    (imported.nodes.len() > 2).then(|| NextStep {
         when: Some("the other nodes run at new addresses".into()),
         ..NextStep::new("Give `redrill incident` the addresses of all nodes")
     })

@@ -30,7 +30,20 @@ pub(crate) struct Tried {
     /// What to do if there are no repairs, or if they are not enough. Those with a condition come last.
     pub(crate) further: Vec<NextStep>,
     /// A repair as steps for the drill.
-    pub(crate) steps: Option<String>,
+    pub(super) steps: Option<String>,
+    /// The cluster, while the choice of a copy is open.
+    pub(super) undecided: Option<Layout>,
+}
+
+impl Tried {
+    /// No lost node returns in the drill, so its repair needs no choice of a copy. That takes further runs.
+    pub(super) fn drill_steps(&self, imported: &Imported<'_>) -> Option<String> {
+        let Some(layout) = &self.undecided else {
+            return self.steps.clone();
+        };
+        let remedy = AsItIs::run(layout).ok()?.without_lost(None)?;
+        steps(imported, &[remedy])
+    }
 }
 
 /// What gives each shard a master.
@@ -69,7 +82,7 @@ pub(crate) fn tried(
             inquiry,
             repairs: vec![repair],
             further: vec![NextStep::new(LONE_ARE_LEFT)],
-            steps: None,
+            ..Tried::default()
         },
         Some(Err(reasons)) => Tried {
             inquiry,
@@ -121,8 +134,8 @@ fn of_listed_nodes(
         return Tried {
             further: further.collect(),
             inquiry,
-            repairs: Vec::new(),
-            steps: layout.and_then(|layout| steps_without_lost(imported, layout)),
+            undecided: layout.cloned(),
+            ..Tried::default()
         };
     }
     let chosen = Chosen::of(imported);
@@ -150,58 +163,69 @@ fn of_listed_nodes(
         repairs,
         further,
         steps: steps(imported, &way.remedies),
+        undecided: None,
     }
 }
 
 fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec<NextStep> {
     let known = imported.known;
-    let ask_all = known
-        .asked
-        .is_none()
-        .then(|| known.ask_all("Let redrill ask all nodes"));
+    let ask_all = known.asked.is_none().then(|| NextStep {
+        when: Some("you are unsure, or it stays down".into()),
+        ..known.ask_all("Let redrill ask all nodes")
+    });
     if way.remedies.is_empty() && way.failure.is_none() && !repairs_slots {
-        let why = master_hangs::way_out(imported)
-            .or_else(|| unowned_slots::obstacle(imported))
-            .or_else(|| min_replicas::way_out(&imported.state))
-            .or_else(|| open_slots::way_out(imported))
-            .or_else(|| {
-                (imported.nodes.len() > MOST_NODES)
-                    .then(|| sentence!("redrill tries no repairs for more than {MOST_NODES} nodes"))
-            });
-        let steps = why
-            .map(|why| vec![why])
-            .or_else(|| start_of_idle_masters(imported));
-        let steps =
-            steps.unwrap_or_else(|| vec!["redrill has found no commands that repair this".into()]);
-        return steps
-            .into_iter()
-            .map(NextStep::new)
-            .chain(ask_all)
-            .collect();
+        let mut steps = without_script(imported);
+        steps.extend(ask_all);
+        return steps;
     }
     let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
-    let of_replicas = min_replicas::way_out(&imported.state).filter(|_| way.remedies.is_empty());
+    let of_replicas = if way.remedies.is_empty() {
+        min_replicas::way_out(&imported.state)
+    } else {
+        None
+    };
     let own = [
         way.failure.clone(),
         are_slots_left.then(|| NextStep::new(SLOTS_ARE_LEFT)),
         of_replicas.map(NextStep::new),
     ];
-    let unsure = ask_all.map(|step| NextStep {
-        when: Some("you are unsure, or it stays down".into()),
-        ..step
-    });
     let otherwise = way.otherwise.iter().cloned().chain(moved::if_so(imported));
     own.into_iter()
         .flatten()
         .chain(otherwise)
-        .chain(unsure)
+        .chain(ask_all)
         .collect()
 }
 
+fn without_script(imported: &Imported<'_>) -> Vec<NextStep> {
+    let words = master_hangs::way_out(imported)
+        .or_else(|| unowned_slots::obstacle(imported))
+        .or_else(|| min_replicas::way_out(&imported.state));
+    if let Some(step) = words
+        .map(NextStep::new)
+        .or_else(|| open_slots::way_out(imported))
+    {
+        return vec![step];
+    }
+    if imported.nodes.len() > MOST_NODES {
+        return vec![NextStep::new(sentence!(
+            "redrill tries no repairs for more than {MOST_NODES} nodes"
+        ))];
+    }
+    start_of_idle_masters(imported).unwrap_or_else(|| {
+        vec![NextStep::new(
+            "redrill has found no commands that repair this",
+        )]
+    })
+}
+
 /// Their `nodes.conf` may have slots that no running node knows of, and no running node has a key that they could overwrite.
-fn start_of_idle_masters(imported: &Imported<'_>) -> Option<Vec<Sentence>> {
+fn start_of_idle_masters(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
     let counts = imported.known.unowned_keys.as_ref()?;
     let has_keys = !counts.hiding.is_empty() || counts.by_node.values().any(|own| !own.is_empty());
+    if has_keys {
+        return None;
+    }
     let is_alone = |named: &NamedNode| {
         imported
             .nodes
@@ -215,8 +239,8 @@ fn start_of_idle_masters(imported: &Imported<'_>) -> Option<Vec<Sentence>> {
             && !named.is_added
             && is_alone(named)
     })?;
-    let start = Chore::of(Kind::Start { appendonly: None }, idle).filter(|_| !has_keys)?;
-    Some(vec![start.sentence(&|_| true), SLOTS_ARE_LEFT.into()])
+    let start = Chore::of(Kind::Start { appendonly: None }, idle)?;
+    Some(vec![start.step(imported), NextStep::new(SLOTS_ARE_LEFT)])
 }
 
 /// A remedy with a guess is for another cause than the one that the drill has.
@@ -230,12 +254,6 @@ fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
         "\n{}",
         steps.into_iter().fold(drill, NewDrill::step).text()
     ))
-}
-
-/// No lost node returns in the drill, so it needs no choice of a copy.
-fn steps_without_lost(imported: &Imported<'_>, layout: &Layout) -> Option<String> {
-    let remedy = AsItIs::run(layout).ok()?.without_lost(None)?;
-    steps(imported, &[remedy])
 }
 
 /// The runs need the cluster as a drill.
@@ -261,9 +279,10 @@ fn way(
     // A repair would make a hanging master delete its keys.
     let may_repair =
         (diagnosis.is_drill_down || has_stops) && master_hangs::way_out(imported).is_none();
-    let layout = chosen
-        .filter(|_| may_repair)
-        .and_then(|chosen| chosen.after_stops(layout));
+    if !may_repair {
+        return Way::default();
+    }
+    let layout = chosen.and_then(|chosen| chosen.after_stops(layout));
     let (Some(chosen), Some(layout)) = (chosen, layout) else {
         return Way::default();
     };

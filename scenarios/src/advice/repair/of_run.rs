@@ -12,7 +12,7 @@ use redrill_sim::dead_ends::{unserved, unwritable};
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 
-use crate::advice::change::{Act, Change};
+use crate::advice::change::{Act, Change, Work};
 use crate::advice::rules::dead_ends::Situation;
 use crate::advice::rules::restore::{self, Restores};
 use crate::advice::trial::apply::limit_us;
@@ -117,8 +117,11 @@ impl Patient<'_> {
             .filter(|it| it.nodes.len() <= MOST_NODES)?;
         let shards = restores.map(|restores| restores.shards.as_slice());
         let change = restore::beginning(self.layout, shards.unwrap_or_default());
-        let only_waits = change.acts().all(|(_, act)| matches!(act, Act::Wait(_)));
-        let trial = if only_waits {
+        // The layout has a master that is to be stopped as down already.
+        let is_idle = change
+            .acts()
+            .all(|(_, act)| matches!(act, Act::Wait(_) | Act::ByHand(Work::Stop { .. })));
+        let trial = if is_idle {
             sick.clone()
         } else {
             self.try_out(&change, before)?
@@ -221,7 +224,7 @@ pub(crate) fn add_to(
         .and_then(|sick| patient.repair(&sick));
     aftermath.repair = repair
         .as_ref()
-        .map(|it| patient.advice(&it.change, &it.trial).in_drill());
+        .map(|repair| patient.advice(&repair.change, &repair.trial).in_drill());
     if let (Some(advice), false) = (&mut aftermath.repair, after_healing) {
         advice.title = format!(
             "If the nodes that were down do not return: {}",

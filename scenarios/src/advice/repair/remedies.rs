@@ -15,6 +15,7 @@ use crate::advice::change::Change;
 use crate::advice::rules::dead_ends::lift_buffer_limit;
 use crate::advice::rules::membership::{self, Newcomer};
 use crate::diagnosis::of_real_cluster::Diagnosis;
+use crate::diagnosis::rules::older_than_replica;
 use crate::import::facts::ghosts::{self, Ghost, short_id};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::lone_copies::Use;
@@ -51,7 +52,12 @@ pub(super) fn find(
         return Vec::new();
     }
     let ghosts = ghosts::find(imported).into_iter();
-    let (replaced, dead): (Vec<Ghost>, Vec<Ghost>) = ghosts.partition(|ghost| ghost.is_replaced);
+    let (replaced, mut dead): (Vec<Ghost>, Vec<Ghost>) =
+        ghosts.partition(|ghost| ghost.is_replaced);
+    // Their diagnostic says when they may start.
+    if !older_than_replica::at_risk(imported).is_empty() {
+        dead.clear();
+    }
     let loops = resync_loops::find(imported);
     let lone = &imported.known.lone;
     let is_well = replaced.is_empty() && dead.is_empty() && loops.is_empty() && lone.is_empty();

@@ -44,8 +44,11 @@ impl Repair {
                 .filter_map(|chore| shell.step_of(chore).ok())
                 .collect()
         };
-        let mut first = chores_before(change);
-        first.retain(|_| when.is_none());
+        let first = if when.is_none() {
+            chores_before(change)
+        } else {
+            Vec::new()
+        };
         let (urgent, before): (Vec<Chore>, Vec<Chore>) =
             first.into_iter().partition(Chore::is_urgent);
         Self {
@@ -131,7 +134,7 @@ fn action(change: &Change) -> Sentence {
         }
         Some(title) => sentence!("{}. Run the script, and wait for its end", title),
         None if has_turns => sentence!(
-            "{}. Run the script first: it tells you when to stop or start a node, and when it is done",
+            "Run the script. It tells you when to stop or start a node, and does the rest, in this order: {}",
             change.title
         ),
         None => sentence!("{}. Run the script, and wait for its end", change.title),

@@ -1,8 +1,8 @@
 //! What to do about the copies of a cluster that is not known to be down. A start could still overwrite one.
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, sentence};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 
-use super::inquiry::Inquiry;
+use super::inquiry::{Inquiry, ask_with};
 use super::of_real_cluster::Tried;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::diagnosis::of_real_cluster::Diagnosis;
@@ -22,13 +22,14 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
         };
         return Some((doubt, tried));
     }
-    let found = older_than_replica::find(imported)?;
+    let mut warnings = diagnosis.warnings.iter();
+    let found = warnings.find(|found| found.code == codes::OLDER_THAN_REPLICA)?;
     let inquiry = Inquiry::of(imported);
     let further = inquiry
         .shortcut()
         .map_or_else(|| keep_masters(imported), |step| vec![step]);
     Some((
-        found,
+        found.clone(),
         Tried {
             inquiry,
             further,
@@ -42,17 +43,8 @@ fn keep_masters(imported: &Imported<'_>) -> Vec<NextStep> {
     let replicas = older_than_replica::at_risk(imported);
     let chores =
         [Kind::Hold, Kind::SaveFiles, Kind::Release].map(|kind| Chore::of(kind, replicas.clone()));
-    let steps = chores
-        .iter()
-        .flatten()
-        .map(|chore| NextStep::new(chore.sentence(&|_| false)));
-    let option = match replicas[..] {
-        [one] => Sentence::node(one),
-        _ => "NODE".into(),
-    };
-    let otherwise = NextStep {
-        when: Some("the older writes matter more than those since the restart".into()),
-        ..NextStep::new(sentence!("Ask again with --keep {}", option))
-    };
+    let steps = chores.iter().flatten().map(|chore| chore.step(imported));
+    let when = "the older writes matter more than those since the restart";
+    let otherwise = ask_with("--keep", &replicas, when.into());
     steps.chain([otherwise]).collect()
 }

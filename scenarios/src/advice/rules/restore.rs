@@ -11,6 +11,7 @@ use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::step::{Action, Fact, Step};
 use crate::advice::change::{Act, Change, Work};
+use crate::import::facts::copies::Count;
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
@@ -20,6 +21,8 @@ pub(crate) struct Restores {
     pub(crate) shards: Vec<Restore>,
     /// The real masters do not reach or know each other well enough for an election. Those of a drill always do.
     pub(crate) lacks_votes: bool,
+    /// Some slots have no owner, so the cluster may stay down when all shards have a master.
+    pub(crate) has_gaps: bool,
 }
 
 /// What happens to one shard. Nodes are those of the layout.
@@ -35,6 +38,8 @@ pub(crate) struct Restore {
     pub(crate) at_risk: Vec<usize>,
     /// The other nodes that are loading their files.
     pub(crate) loading: Vec<usize>,
+    /// The other nodes without a key. If one runs and is at risk, that is for a file.
+    pub(crate) empty: Vec<usize>,
     /// The running replicas that the heir contains, as far as we have seen their positions.
     pub(crate) contained: Vec<(usize, Position)>,
     /// The running replicas that could win an election before the heir.
@@ -55,7 +60,7 @@ pub(crate) enum Fate {
     /// It has started with its files. If it is not the heir, the layout has it as down.
     Restarted {
         is_empty: bool,
-        needs_save: bool,
+        appends: bool,
     },
 }
 
@@ -69,7 +74,7 @@ pub(crate) struct Heir {
     pub(crate) is_loading: bool,
     pub(crate) may_have_keys: bool,
     /// As in the table of copies.
-    pub(crate) keys: Option<u64>,
+    pub(crate) count: Option<Count>,
     /// What its `INFO` must show before a promotion.
     pub(crate) position: Option<Position>,
     /// `None` if it needs nothing.
@@ -83,6 +88,13 @@ pub(crate) enum Appendonly {
     MustBeOn,
     /// It runs with this value, and only the operator knows or can change the other.
     Check(bool),
+}
+
+impl Appendonly {
+    /// The work if no script does it.
+    pub(crate) const fn by_hand(self) -> Kind {
+        Kind::MatchAppendonly(matches!(self, Self::Check(true)))
+    }
 }
 
 impl Restore {
@@ -130,17 +142,19 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     }
 }
 
+/// The node that a script asks about others. One without a shard may have been reset, and not know who owns the slots.
 fn witness(layout: &Layout) -> Option<&str> {
-    layout.running().first().map(|node| layout.name(*node))
+    let is_idle = |node: &usize| {
+        let spec = &layout.nodes()[*node];
+        spec.slots.is_empty() && spec.replica_of.is_none()
+    };
+    let node = layout.running().into_iter().min_by_key(is_idle)?;
+    Some(layout.name(node))
 }
 
 /// For a master that runs with an older copy.
 fn stop(layout: &Layout, restore: &Restore) -> Option<Act> {
-    let Fate::Restarted {
-        is_empty,
-        needs_save,
-    } = restore.fate
-    else {
+    let Fate::Restarted { is_empty, appends } = restore.fate else {
         return None;
     };
     restore.successor()?;
@@ -148,7 +162,8 @@ fn stop(layout: &Layout, restore: &Restore) -> Option<Act> {
         slots: layout.nodes()[restore.master].slots.clone(),
         witness: witness(layout)?.to_owned(),
         is_empty,
-        saves: needs_save,
+        // An append-only file has all writes, and a save would replace a snapshot that the node has not loaded.
+        saves: !appends,
     }))
 }
 
@@ -201,13 +216,14 @@ fn may_start_by_hand(layout: &Layout, restores: &[Restore]) -> bool {
         !matches!(restore.fate, Fate::Displaced { .. })
             && stop(layout, restore).is_none()
             && !is_loading
-            && (restore.rivals.is_empty() || !is_started)
+            && (restore.rivals.is_empty() && restore.contained.is_empty() || !is_started)
     };
     restores.iter().all(is_still) && rivals(layout, restores).is_empty()
 }
 
 /// Adds what follows the promotions, and all precautions.
-pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) -> Change {
+pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Change {
+    let restores = all.shards.as_slice();
     let heirs = || restores.iter().filter_map(|restore| restore.heir.as_ref());
     // One that wins its election by itself has no promotion, and calls the cluster up before it has noticed anything.
     let elected = restores
@@ -221,19 +237,26 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
             .any(|step| step.after.contains(&Fact::IsMaster.on(name)))
     };
     let elected: Vec<&str> = elected.filter(|name| !is_promoted(name)).collect();
+    // The checks before its start would fail after its election.
+    let is_by_hand = elected.is_empty() && may_start_by_hand(layout, restores);
     change.on_each(elected, [Act::until_master()]);
-    let names = heirs().map(|heir| layout.name(heir.node));
-    change.on_each(names, [Act::until_serving()]);
+    let is_harmless = if all.has_gaps {
+        Act::until_in_sync()
+    } else {
+        let names = heirs().map(|heir| layout.name(heir.node));
+        change.on_each(names, [Act::until_serving()]);
+        Act::until_serving()
+    };
     for heir in heirs() {
         restore_appendonly(layout, heir, &mut change);
     }
-    change.on_each(rivals(layout, restores), [Act::until_serving(), bar("no")]);
+    change.on_each(rivals(layout, restores), [is_harmless, bar("no")]);
     for heir in heirs() {
         let name = layout.name(heir.node);
         let compare = Step::new(
             name,
             Action::CompareKeys {
-                in_table: heir.keys,
+                in_table: heir.count,
             },
         );
         change.on(name, [Act::Repair(compare)]);
@@ -246,7 +269,7 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
         add_stakes(layout, restore, &mut change);
     }
     change.remarks.extend(lasting_bars(layout, restores));
-    change.title_after_starts = may_start_by_hand(layout, restores).then(|| change.title.clone());
+    change.title_after_starts = is_by_hand.then(|| change.title.clone());
     let mut titles = first_titles(layout, restores);
     titles.extend(Some(change.title).filter(|title| !title.is_empty()));
     change.title = Sentence::join(titles, ". ");
@@ -256,18 +279,16 @@ pub(crate) fn finish(layout: &Layout, restores: &[Restore], mut change: Change) 
 /// The rewrite can take minutes, so it comes after the end of the outage.
 fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
     let name = layout.name(heir.node);
-    let runs_with = match heir.appendonly {
-        None => return,
+    match heir.appendonly {
+        None => {}
         Some(Appendonly::MustBeOn) if layout.operations.has_config() => {
             let (setting, kept) = (Setting::new("appendonly", "yes"), Kept::No);
-            return change.on(name, [Act::Set { setting, kept }]);
+            change.on(name, [Act::Set { setting, kept }]);
         }
-        Some(Appendonly::MustBeOn) => false,
-        Some(Appendonly::Check(value)) => value,
-    };
-    change
-        .afterwards
-        .extend(Chore::of(Kind::MatchAppendonly(runs_with), [name]));
+        Some(appendonly) => change
+            .afterwards
+            .extend(Chore::of(appendonly.by_hand(), [name])),
+    }
 }
 
 fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
@@ -275,12 +296,15 @@ fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
     let (running, down): (Vec<usize>, Vec<usize>) =
         restore.at_risk.iter().partition(|node| layout.runs(**node));
     let heir = restore.heir.as_ref().map(|heir| layout.name(heir.node));
-    let (loading, loaded): (Vec<usize>, Vec<usize>) = running
+    // A node refuses `SAVE` while it loads, and that of an empty one would replace its snapshot.
+    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running
         .iter()
-        .partition(|node| restore.loading.contains(node));
-    change.save_before(heir, Chore::of(Kind::SaveMemory, loaded.iter().map(name)));
-    // A node refuses `SAVE` while it loads.
-    change.save_before(heir, Chore::of(Kind::SaveFiles, loading.iter().map(name)));
+        .partition(|node| restore.loading.contains(node) || restore.empty.contains(node));
+    change.save_before(heir, Chore::of(Kind::SaveFiles, in_files.iter().map(name)));
+    change.save_before(
+        heir,
+        Chore::of(Kind::SaveMemory, in_memory.iter().map(name)),
+    );
     let (stakes, master) = (&mut change.stakes, name(&restore.master));
     stakes.files.extend(down.iter().map(name));
     stakes.must_not_run.extend(restore.stopped.iter().map(name));

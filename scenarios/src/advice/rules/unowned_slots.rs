@@ -3,7 +3,7 @@
 //! A live import has counted their keys. From a list we can only guess, and the commands count before they act.
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
-use redrill_reports::diagnostics::{Sentence, sentence};
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::promotions::{self, Keys};
 use super::returned_slots::Return;
@@ -78,6 +78,19 @@ pub(crate) fn find<'a>(imported: &'a Imported<'a>) -> Vec<Assignment<'a>> {
         );
     }
     assignments
+}
+
+/// If no running node has a key in slots without an owner, the cluster may have forgotten their whole shard.
+pub(crate) fn if_forgotten(imported: &Imported<'_>) -> Option<NextStep> {
+    let mut assignments = find(imported).into_iter();
+    assignments.find(|assignment| assignment.keys == Keys::Nowhere)?;
+    Some(NextStep {
+        when: Some("a stopped master that the cluster has forgotten had these slots".into()),
+        ..NextStep::new(
+            "Skip the next step. Copy the files of the stopped nodes of its shard to a safe place, start that master, and give \
+             `redrill incident` its address too",
+        )
+    })
 }
 
 /// Why redrill cannot say who gets the slots, if several masters hide keys.

@@ -219,7 +219,10 @@ impl<'a> Lines<'a> {
                 self.shell.address_for_cli(self.shell.index(&step.node)?)
             )],
             Action::CompareKeys { in_table } => {
-                let keys = in_table.map(|keys| keys.to_string());
+                let numbers = in_table
+                    .iter()
+                    .flat_map(|count| [count.keys, count.removed]);
+                let keys = numbers.map(|number| number.to_string());
                 ["compare_keys".to_owned()]
                     .into_iter()
                     .chain(keys)

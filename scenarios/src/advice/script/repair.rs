@@ -38,13 +38,7 @@ struct Numbered {
 
 impl Numbered {
     const fn changes_cluster(&self) -> bool {
-        !matches!(
-            self.step.action,
-            Action::None
-                | Action::Sleep { .. }
-                | Action::CompareKeys { .. }
-                | Action::ByHand(Work::Find | Work::Chores { .. })
-        )
+        self.step.action.changes_cluster()
     }
 
     /// Kubernetes can change any node.

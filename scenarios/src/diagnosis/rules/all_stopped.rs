@@ -8,12 +8,13 @@
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 
-use crate::diagnosis::outage::Reason;
+use crate::diagnosis::outage::{Reason, Unless};
 use crate::import::facts::imported::Imported;
 
 pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     let sentence = "The input has only files, and no node that runs";
-    (imported.known.are_all_stopped()).then(|| Reason::new(codes::ALL_STOPPED, sentence.into(), []))
+    (imported.known.are_all_stopped())
+        .then(|| Reason::new(codes::ALL_STOPPED, sentence.into(), [Unless::NodesRun]))
 }
 
 /// For a `nodes.conf` without a look.

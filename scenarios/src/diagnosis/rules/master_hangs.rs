@@ -45,11 +45,14 @@ pub(crate) fn way_out(imported: &Imported<'_>) -> Option<Sentence> {
     ))
 }
 
-/// Those that are no outage yet, or no longer.
+/// Those that are no outage yet, or no longer. The replica of a lost master may take over when it continues, so the steps of
+/// that outage say what comes first.
 pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     let hanging = imported.names_if(|named| {
         let answers = imported.known.answers.get(&named.node.id);
-        answers.is_some_and(|answers| answers.hangs) && !(named.is_lost && named.owns_slots())
+        let master = named.node.replica_of.and_then(|id| imported.find(id));
+        let head = master.unwrap_or(named);
+        answers.is_some_and(|answers| answers.hangs) && !(head.is_lost && head.owns_slots())
     })?;
     let title = title(&hanging);
     let step = "Look at the process: it may be stopped (kill -CONT), swap, or wait for its disk";

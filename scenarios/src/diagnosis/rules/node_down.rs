@@ -3,6 +3,7 @@
 //! A node does not run. If it is the only replica of a master, that shard has no failover. A replica that starts overwrites
 //! its files with the data of its master, so the script first checks that the master has keys.
 
+use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Obstacle;
 
@@ -61,8 +62,8 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
         .then(|| warning(codes::NODE_DOWN, title).details([assumption]))
 }
 
-/// `None` if another diagnostic says when the nodes may start. Only `INFO` shows whether a master has restarted.
-pub(crate) fn step(imported: &Imported<'_>) -> Option<NextStep> {
+/// Empty if another diagnostic says when the nodes may start. Only `INFO` shows whether a master has restarted.
+pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     let has_rivals =
         imported.has_lost_master() || !older_than_replica::at_risk(imported).is_empty();
     let mut replicas = imported
@@ -74,12 +75,27 @@ pub(crate) fn step(imported: &Imported<'_>) -> Option<NextStep> {
         master.is_some_and(|master| !imported.known.answers.contains_key(&master))
     });
     if has_rivals {
-        None
-    } else if is_unchecked && imported.known.asked.is_none() {
-        Some(imported.known.ask_all(
-            "Let redrill ask all nodes before you start a replica: if its master has restarted, it may have the only copy",
-        ))
-    } else {
-        Some(ask_for_plan(RULE.remedy))
+        return Vec::new();
     }
+    let step = if is_unchecked && imported.known.asked.is_none() {
+        imported.known.ask_all(
+            "Let redrill ask all nodes before you start a replica: if its master has restarted, it may have the only copy",
+        )
+    } else {
+        ask_for_plan(RULE.remedy)
+    };
+    save_outdated(imported).into_iter().chain([step]).collect()
+}
+
+/// For the stopped nodes whose shard has had a failover without them. The replica that won may have been far behind.
+fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+    let names = imported.names_if(|named| {
+        let master = named.node.replica_of.and_then(|id| imported.find(id));
+        let is_listed_so = named.has(NodeFlags::MASTER) || master.is_some();
+        named.is_lost && !named.is_added && is_listed_so && !master.unwrap_or(named).owns_slots()
+    })?;
+    Some(NextStep::new(sentence!(
+        "Copy the files of {} to a safe place. A start overwrites them, and they may have writes that the new master lacks",
+        Sentence::nodes(names)
+    )))
 }

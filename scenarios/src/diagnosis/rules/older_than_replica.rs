@@ -11,19 +11,23 @@ use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, senten
 use crate::diagnosis::copies;
 use crate::diagnosis::outage::Reason;
 use crate::diagnosis::phrases::{problem, some_of};
-use crate::import::facts::copies::{Content, Shard};
+use crate::import::facts::copies::Content;
 use crate::import::facts::imported::Imported;
 
 /// Clients cannot reach the newer keys.
 pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     let shards = imported.restarted_shards().iter();
-    let each = shards.filter(|shard| shard.replaces_running_master()).filter_map(|shard| {
+    let replaced = shards.filter(|shard| shard.replaces_running_master());
+    let each = replaced.filter_map(|shard| {
         let name = |node| Sentence::node(imported.any_name(node));
-        let (master, replica) = (name(shard.master), name(shard.kept()?.copy?.node));
+        let heir = shard.kept()?.copy?;
+        let (master, replica) = (name(shard.master), name(heir.node));
         let sentence = if shard.named.is_some() {
-            sentence!("The master {} has restarted, and you have chosen the copy of its stopped replica {}", master, replica)
+            sentence!("The master {} has restarted, and you have chosen the copy of its replica {}", master, replica)
+        } else if shard.is_proved_to_contain_master(&heir) {
+            sentence!("The master {} has restarted with older data than its replica {} has", master, replica)
         } else {
-            sentence!("The master {} has restarted with older data than its stopped replica {} has", master, replica)
+            sentence!("The master {} has restarted, and the files of its replica {} seem to have later writes", master, replica)
         };
         Some(Reason::new(codes::OLDER_THAN_REPLICA, sentence, []))
     });
@@ -32,15 +36,18 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
 
 /// The stopped replicas whose files are not proved to be needless.
 pub(crate) fn at_risk<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
-    let of_shard = |shard: &Shard| -> Vec<usize> {
-        let replicas = shard
+    let mut nodes = Vec::new();
+    for shard in imported.restarted_shards() {
+        let kept = shard.kept();
+        let is_at_risk =
+            |node: &usize| kept.as_ref().is_none_or(|kept| kept.at_risk.contains(node));
+        let stopped = shard
             .copies
             .iter()
-            .filter(|copy| !copy.is_master() && copy.content != Content::Gone);
-        let unseen = || replicas.map(|copy| copy.node).collect();
-        shard.kept().map_or_else(unseen, |kept| kept.at_risk)
-    };
-    imported.names(imported.restarted_shards().iter().flat_map(of_shard))
+            .filter(|copy| !copy.runs() && copy.content != Content::Gone);
+        nodes.extend(stopped.map(|copy| copy.node).filter(is_at_risk));
+    }
+    imported.names(nodes)
 }
 
 /// For a cluster that is not down.
@@ -65,6 +72,7 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
         copies: copies::rows(imported),
         ..problem(codes::OLDER_THAN_REPLICA, title)
             .nodes(replicas)
+            .cautions(copies::unreadable(imported))
             .next(NextStep::new(step))
     })
 }

@@ -7,8 +7,9 @@
 //! It is an outage if only one of the two masters still knows of the migration, or if the target is down. Clients then cannot
 //! reach the keys that have moved.
 
-use redrill_node::{NodeId, Slot, SlotSet};
+use redrill_node::{NodeFlags, NodeId, Slot, SlotSet};
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
+use redrill_reports::summary::command_line;
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
@@ -16,7 +17,7 @@ use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule};
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{some_of, warning};
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::read::node_line;
 
 pub(crate) const RULE: DamageRule = DamageRule {
@@ -45,8 +46,6 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
         });
     each.collect()
 }
-
-const FINISH: &str = "If no resharding runs, finish the migration with redis-cli --cluster fix";
 
 /// The slots whose owner sends clients to a node that does not take them.
 fn misdirected(imported: &Imported<'_>) -> SlotSet {
@@ -102,8 +101,35 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     each.collect()
 }
 
-pub(crate) fn way_out(imported: &Imported<'_>) -> Option<Sentence> {
-    (!reasons(imported).is_empty()).then(|| FINISH.into())
+pub(crate) fn way_out(imported: &Imported<'_>) -> Option<NextStep> {
+    (!reasons(imported).is_empty()).then(|| finish(imported))
+}
+
+/// `redis-cli` refuses while any master is down, because that may own the slot. One that has been replaced does not.
+fn finish(imported: &Imported<'_>) -> NextStep {
+    const FINISH: &str = "If no resharding runs, finish the migration";
+    if imported.has_lost_master() {
+        return NextStep::new(format!(
+            "{FINISH} with redis-cli --cluster fix, once each shard has a master"
+        ));
+    }
+    let mut lost = imported.nodes.iter().filter(|named| named.is_lost);
+    let option = if lost.any(|named| named.has(NodeFlags::MASTER)) {
+        " --cluster-fix-with-unreachable-masters"
+    } else {
+        ""
+    };
+    let address = command_line(&[imported.known.address_to_ask()]);
+    NextStep::new(FINISH).command(format!("redis-cli --cluster fix {address}{option}"))
+}
+
+/// One for each migrating slot; `None` if no list has it.
+fn targets<'a>(imported: &'a Imported<'_>) -> impl Iterator<Item = Option<&'a NamedNode>> {
+    let moving = imported
+        .nodes
+        .iter()
+        .flat_map(|named| &named.node.migrating);
+    moving.map(|(_, target)| imported.find(*target))
 }
 
 /// Also those that no drill can have, such as an import of a slot without an owner.
@@ -125,22 +151,15 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
         names.extend((!names.contains(&name)).then_some(name));
         slots.insert_all(&open.slots);
     }
-    let targets = imported
-        .nodes
-        .iter()
-        .flat_map(|named| &named.node.migrating);
-    let mut targets = targets.map(|(_, target)| imported.find(*target));
-    let lacks_target = targets.any(|target| target.is_none_or(|target| target.is_lost));
+    let lacks_target = targets(imported).any(|target| target.is_none_or(|target| target.is_lost));
     let title = sentence!(
         "A migration is not finished: {} open on {}",
         describe_slots(&slots.ranges()) + if slots.len() == 1 { " is" } else { " are" },
         some_of(&names)
     );
-    let step =
-        "If no resharding runs, finish it with redis-cli --cluster fix, once the cluster is up";
     let mut open = warning(codes::OPEN_SLOTS, title)
         .nodes(names)
-        .next(NextStep::new(step));
+        .next(finish(imported));
     if lacks_target {
         open = open.consequence(
             "Its target is down, so clients fail for the keys that have moved, and for new ones.",

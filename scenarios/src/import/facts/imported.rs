@@ -148,6 +148,12 @@ impl<'a> Imported<'a> {
         all.any(|named| named.name == name && named.master.is_none())
     }
 
+    /// Whether it runs, and is known to write an append-only file.
+    pub(crate) fn appends(&self, node: usize) -> bool {
+        let answers = self.known.answers.get(&self.nodes[node].node.id);
+        answers.is_some_and(|answers| answers.appends())
+    }
+
     pub(crate) fn has_lost_master(&self) -> bool {
         self.lost_masters().next().is_some()
     }

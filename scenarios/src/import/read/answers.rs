@@ -209,6 +209,15 @@ impl NodeAnswers {
         self.keys().filter(|_| !self.is_loading())
     }
 
+    /// Those that have expired or were evicted since its start. A counter that it does not have counts nothing.
+    pub(crate) fn removed_keys(&self) -> u64 {
+        let counters = ["expired_keys", "evicted_keys", "rdb_last_load_keys_expired"];
+        let each = counters
+            .into_iter()
+            .filter_map(|name| self.field(name)?.parse::<u64>().ok());
+        each.fold(0, u64::saturating_add)
+    }
+
     /// The number of keys in all databases; `None` if the reply ends before them.
     pub(crate) fn keys(&self) -> Option<u64> {
         // Without keys, the last section is empty. The one before it shows that the reply is complete.

@@ -49,7 +49,14 @@ pub(crate) fn cli(set: &Supervisor, pod: &str) -> String {
 }
 
 pub(crate) fn copy_data(set: &Supervisor, pod: &str) -> String {
-    words(set, &["cp", &format!("{pod}:DATA_FOLDER"), "SAFE_FOLDER"]).join(" ")
+    let (source, target) = (format!("{pod}:DATA_FOLDER"), format!("SAFE_FOLDER/{pod}"));
+    let mut all = words(set, &["cp", &source, &target]);
+    all.extend(container(set));
+    all.join(" ")
+}
+
+fn container(set: &Supervisor) -> Option<String> {
+    Some(format!("-c {}", quoted(set.names.container.as_ref()?)))
 }
 
 pub(crate) fn rollout_restart(set: &Supervisor) -> String {
@@ -176,8 +183,7 @@ fn exec(set: &Supervisor, verb: &[&str]) -> String {
 fn cli_words(set: &Supervisor, verb: &[&str], pod: String) -> Vec<String> {
     let mut all = words(set, verb);
     all.push(pod);
-    let container = set.names.container.iter();
-    all.extend(container.map(|it| format!("-c {}", quoted(it))));
+    all.extend(container(set));
     all.push("--".to_owned());
     let cli = pod_scripts::cli(&set.names);
     match pod_scripts::password(&set.names) {

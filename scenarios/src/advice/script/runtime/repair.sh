@@ -22,6 +22,8 @@ same_node() {
   [ "$begun" -le "$1" ] || return 0
   if holds "$2" "$4"; then
     [ "$mode" != --check ] || passes "$2" "$4"
+  elif found '(NOAUTH|WRONGPASS) '; then
+    stop "$2 wants a password, or another one. Export it as REDISCLI_AUTH."
   elif [ "$mode" = --check ]; then
     fails "$problem"
   else

@@ -23,9 +23,14 @@ send_password() {
     grep -q '^OK'
 }
 # It calls the slots that it is about to fix errors, so only a failure is shown.
+# It refuses while any master is down, also one that has been replaced.
 fix_slots() {
-  reply=$(cli "$node" --cluster fix "$1" 2>&1 </dev/null) && return
-  reply=$(printf '%s\n' "$reply" | tail -n 5)
+  table || return
+  option=$(printf '%s\n' "$reply" | awk '
+    $3 ~ /master/ && $3 ~ /fail|noaddr/ { down++; owners += NF > 8 }
+    END { if (down && !owners) print "--cluster-fix-with-unreachable-masters" }')
+  reply=$(cli "$node" --cluster fix "$1" $option 2>&1 </dev/null) && return
+  reply=$(printf '%s\n' "$reply" | tail -n 5 | sed 's/.\[[0-9;]*m//g')
   return 1
 }
 # tell WORDS...: a word after --type is a command, which stays in one line.
@@ -44,16 +49,18 @@ tell() {
   done
   [ -z "$text" ] || say "$text"
 }
-by_hand() { tell '  YOUR TURN:' "$@"; }
+by_hand() { tell '  YOUR TURN:' "$@" 'The script waits for that.'; }
 remind() { tell "$@"; }
 then_do() { tell 'Next:' "$@"; }
-# compare_keys [COUNT]. Keys that have expired or were evicted are not missing.
+# compare_keys [COUNT REMOVED]. Keys that have expired or were evicted since
+# redrill saw REMOVED of them are not missing. A restart resets these counters.
 compare_keys() {
   seconds=$call_seconds
   read_copy || return
   removed=$(printf '%s\n' "$reply" | awk -F: '
     /^(expired_keys|evicted_keys|rdb_last_load_keys_expired):/ { sum += $2 }
     END { printf "%.0f\n", sum }')
+  [ "$removed" -lt "${2:-0}" ] || removed=$((removed - ${2:-0}))
   say "  $node has $keys keys. The table of copies had ${1:-no count for it}."
   reply="It has lost keys. Start no other node of its shard, and keep what you\
  have saved. The table of copies had ${1-}, and it has $keys."

@@ -3,21 +3,18 @@
 use redrill_reports::diagnostics::NextStep;
 
 use super::{Shell, UnknownNode};
-use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::change::chore::{COPY, Chore, Kind, Role};
 use crate::advice::script::kubectl;
-
-/// Each node has its own folder, on its own host.
-const COPY: &str = "cp -a DATA_FOLDER SAFE_FOLDER   # on its host";
 
 impl Shell<'_> {
     pub(crate) fn step_of(&self, chore: &Chore) -> Result<NextStep, UnknownNode> {
-        let is_master = |name: &str| {
-            let node = self.index(name);
-            node.is_ok_and(|node| self.scenario.cluster.nodes[node].replica_of.is_none())
+        let role = |name: &str| {
+            let spec = &self.scenario.cluster.nodes[self.index(name).ok()?];
+            Role::of(!spec.slots.is_empty(), spec.replica_of.is_some())
         };
         Ok(NextStep {
             commands: self.commands_of(chore)?,
-            ..NextStep::new(chore.sentence(&is_master))
+            ..NextStep::new(chore.sentence(&role))
         })
     }
 

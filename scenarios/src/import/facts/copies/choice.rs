@@ -27,6 +27,16 @@ pub(crate) struct Kept {
     pub(crate) at_risk: Vec<usize>,
 }
 
+impl Choice {
+    /// `None` while it is open.
+    pub(crate) fn kept(&self) -> Option<&Kept> {
+        match self {
+            Self::Keep(kept) => Some(kept),
+            Self::Look(_) | Self::Diverged(_) | Self::Disputed(_) | Self::Unordered => None,
+        }
+    }
+}
+
 impl Shard {
     pub(crate) fn choice(&self) -> Choice {
         let usable = || self.copies.iter().filter(|copy| copy.can_serve());
@@ -53,9 +63,7 @@ impl Shard {
     /// To stop a master is an outage. So it keeps its slots unless we have seen a better copy.
     fn beside_running_master(&self, best: Option<&ShardCopy>) -> Choice {
         let master = &self.copies[0];
-        if let Some(best) = best.filter(|best| {
-            best.is_master() || best.seen().is_some() && !has_only_more_pings(best, master)
-        }) {
+        if let Some(best) = best.filter(|best| best.is_master() || shows_more(best, master)) {
             return self.keep(Some(best));
         }
         match self.obstacle() {
@@ -71,12 +79,14 @@ impl Shard {
         self.has_restarted && heir.is_some_and(|copy| !copy.is_master())
     }
 
+    pub(crate) fn is_proved_to_contain_master(&self, copy: &ShardCopy) -> bool {
+        let master = self.of_listed_master();
+        master.is_some_and(|master| contains(copy, master) == Contains::Proved)
+    }
+
     /// `None` while the choice is open.
     pub(crate) fn kept(&self) -> Option<Kept> {
-        match self.choice() {
-            Choice::Keep(kept) => Some(*kept),
-            Choice::Look(_) | Choice::Diverged(_) | Choice::Disputed(_) | Choice::Unordered => None,
-        }
+        self.choice().kept().cloned()
     }
 
     /// Also if all its nodes are gone.
@@ -91,10 +101,12 @@ impl Shard {
 
     pub(crate) fn keeping(&self, kept: Option<&ShardCopy>) -> Kept {
         let is_safe = |other: &ShardCopy| {
-            let may_grow =
-                self.is_served && other.is_master() && kept.is_some_and(|kept| !kept.is_master());
+            // It can take writes until it is stopped, and may have a file that it has not loaded.
+            let is_replaced = self.has_restarted
+                && other.is_master()
+                && kept.is_some_and(|kept| !kept.is_master());
             let is_contained = kept.is_some_and(|kept| contains(kept, other) == Contains::Proved);
-            other.content == Content::Gone || is_contained && (other.is_empty() || !may_grow)
+            other.content == Content::Gone || is_contained && !is_replaced
         };
         let at_risk = self.copies.iter().filter(|other| !is_safe(other));
         Kept {
@@ -128,13 +140,21 @@ impl Shard {
     }
 }
 
-/// In an idle shard, the offset grows without any write.
-fn has_only_more_pings(own: &ShardCopy, other: &ShardCopy) -> bool {
+/// For a copy that contains the other. In an idle shard, the offset grows without any write, and a full sync gives a file a
+/// new time.
+fn shows_more(own: &ShardCopy, other: &ShardCopy) -> bool {
     let Some((ours, theirs)) = own.seen().zip(other.seen()) else {
         return false;
     };
-    let positions = ours.position.as_ref().zip(theirs.position.as_ref());
-    ours.keys == theirs.keys
-        && positions
-            .is_some_and(|(ours, theirs)| ours.offset.abs_diff(theirs.offset) % PING_BYTES == 0)
+    match (
+        ours.position.as_ref().zip(theirs.position.as_ref()),
+        ours.keys,
+    ) {
+        (Some((own, other)), _) => {
+            ours.keys != theirs.keys || own.offset.abs_diff(other.offset) % PING_BYTES != 0
+        }
+        (None, Some(keys)) => theirs.keys.is_some_and(|theirs| keys > theirs),
+        // Its time is that of a command.
+        (None, None) => true,
+    }
 }

@@ -55,7 +55,9 @@ impl Pair<'_> {
 
     /// By the times of their last writes.
     fn is_later(&self) -> Option<bool> {
-        if let Some(pong_s) = self.theirs.last_pong_s.filter(|_| self.own.is_master()) {
+        if self.own.is_master()
+            && let Some(pong_s) = self.theirs.last_pong_s
+        {
             // An earlier time may still be that of the last write.
             return (self.ours.has_all_until_s?.saturating_add(SAME_WRITE_S) >= pong_s)
                 .then_some(true);
@@ -64,9 +66,10 @@ impl Pair<'_> {
             (self.theirs.has_none_after_s, SAME_WRITE_S)
         } else if self.has_the_end() {
             // A snapshot can be saved later than its last write, and `INFO` rounds the end of a link.
-            let is_appended = self.other.place == Place::AppendOnlyFile;
-            let end_s = self.theirs.has_none_after_s.filter(|_| is_appended);
-            (end_s, 2 * SAME_WRITE_S)
+            if self.other.place != Place::AppendOnlyFile {
+                return None;
+            }
+            (self.theirs.has_none_after_s, 2 * SAME_WRITE_S)
         } else {
             (self.theirs.has_none_after_s, 0)
         };

@@ -4,8 +4,8 @@
 
 use redrill_node::SavedNode;
 
-use super::restarted::of_started_master;
-use super::seen::{continued, position};
+use super::restarted::{loaded_position, of_started_master};
+use super::seen::position;
 use super::{Content, Holder, Place, Shard, ShardCopy};
 use crate::import::facts::ghosts;
 use crate::import::facts::imported::Imported;
@@ -63,7 +63,7 @@ impl Imported<'_> {
         if let (true, Content::Seen(seen)) = (lone.has_replicas(), &mut copy.content) {
             copy.place = Place::Memory;
             seen.position = position(answers);
-            seen.continues = continued(answers).filter(|_| !answers.appends());
+            seen.continues = loaded_position(answers);
         }
         copy
     }

@@ -43,7 +43,7 @@ pub(crate) struct ShardCopy {
     pub(crate) holder: Holder,
     pub(crate) place: Place,
     pub(crate) content: Content,
-    /// `None` for a node that runs.
+    /// `None` for a node that has told us its own offset.
     pub(crate) heard: Option<Heard>,
     /// Its process runs, but has only a part of its files in memory yet.
     pub(crate) is_loading: bool,
@@ -85,6 +85,8 @@ pub(crate) enum Content {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Seen {
     pub(crate) keys: Option<u64>,
+    /// Those that its process has expired or evicted. One that starts begins with 0.
+    pub(crate) removed_keys: u64,
     pub(crate) position: Option<Position>,
     /// The end of the history that it continues under a new id, after a failover or a restart.
     pub(crate) continues: Option<Position>,
@@ -99,7 +101,7 @@ pub(crate) struct Seen {
     pub(crate) last_pong_s: Option<u64>,
     /// The append-only file that these times are from.
     pub(crate) appended: Option<AppendOnlyFile>,
-    /// The other file beside it may have more: a much later snapshot, or an unreadable append-only file.
+    /// The other file beside it may have more: a snapshot that is much later or was not loaded, or an unreadable file.
     pub(crate) has_other_file: bool,
     /// The look could not read its file. A server may still load it, because the program for the look can be older.
     pub(crate) is_unreadable: bool,
@@ -107,7 +109,23 @@ pub(crate) struct Seen {
     pub(crate) needs_files: bool,
 }
 
+/// The keys of a copy, for the comparison at the end of a repair.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Count {
+    pub(crate) keys: u64,
+    /// See [`Seen::removed_keys`].
+    pub(crate) removed: u64,
+}
+
 impl ShardCopy {
+    pub(crate) fn count(&self) -> Option<Count> {
+        let seen = self.seen()?;
+        Some(Count {
+            keys: seen.keys?,
+            removed: seen.removed_keys,
+        })
+    }
+
     pub(crate) fn is_master(&self) -> bool {
         self.holder == Holder::Master
     }
@@ -169,6 +187,12 @@ impl Imported<'_> {
         &all[..all.partition_point(|shard| !shard.has_restarted)]
     }
 
+    /// Whether the node of a copy is stopped, and must be kept so. A master that cannot start as it was may still start empty.
+    pub(crate) fn may_start(&self, copy: &ShardCopy) -> bool {
+        let is_down = !copy.runs() && !copy.is_loading && !self.is_displaced(copy.node);
+        is_down && (copy.content != Content::Gone || copy.is_master())
+    }
+
     /// The dead nodes whose shard no list shows. Each may have a copy of any.
     pub(crate) fn unplaced(&self) -> impl Iterator<Item = usize> {
         (0..self.nodes.len()).filter(|node| {
@@ -199,12 +223,14 @@ impl Imported<'_> {
 
     /// Those whose files must be seen before the keys of a shard are given up.
     pub(crate) fn may_have_last_copy(&self) -> Vec<usize> {
-        let gives_up = self.lost_shards().iter().any(Shard::has_no_key);
+        if !self.lost_shards().iter().any(Shard::has_no_key) {
+            return Vec::new();
+        }
         let unseen = self.unplaced().filter(|node| {
             let named = &self.nodes[*node];
             !named.lacks_id && seen::latest_look(self.known, named.node.id).is_none()
         });
-        unseen.filter(|_| gives_up).collect()
+        unseen.collect()
     }
 
     pub(crate) fn restarted_shards(&self) -> &[Shard] {

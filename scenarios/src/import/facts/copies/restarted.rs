@@ -3,21 +3,22 @@
 //! The master has only what its files had. The replica may have more, and its start would overwrite that.
 
 use super::last_contact::{has_started_since, started_ms};
-use super::seen::{self, continued, latest_look, position};
+use super::seen::{self, continued, has_ignored_snapshot, latest_look, position};
 use super::{Content, Holder, Place, Seen, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
+use crate::import::read::look::Position;
 use redrill_node::NodeId;
 
 impl Imported<'_> {
-    /// Its running replicas are left out, because they have copied it, or soon will.
+    /// Its running replicas are left out if they have copied it, or are doing so.
     pub(super) fn shard_of_restarted(&self, master: usize) -> Option<Shard> {
+        if self.nodes[master].is_lost {
+            return None;
+        }
         let (known, id) = (self.known, self.nodes[master].node.id);
-        let answers = known
-            .answers
-            .get(&id)
-            .filter(|_| !self.nodes[master].is_lost)?;
+        let answers = known.answers.get(&id)?;
         let replicas = self.state.replicas_of(master).filter(|replica| {
             let named = &self.nodes[*replica];
             named.is_lost && !named.lacks_shard && has_started_since(answers, named.node.id, known)
@@ -29,6 +30,11 @@ impl Imported<'_> {
         if copies.iter().all(|copy| copy.content == Content::Gone) {
             return None;
         }
+        let unlinked = self.state.replicas_of(master).filter(|replica| {
+            let own = known.answers.get(&self.nodes[*replica].node.id);
+            own.is_some_and(|own| has_earlier_keys(own, answers))
+        });
+        copies.extend(unlinked.map(|replica| seen::copy(self, master, replica)));
         let own = ShardCopy {
             holder: Holder::Master,
             ..of_started_master(master, id, answers, has_taken_no_write(answers), known)
@@ -42,14 +48,30 @@ impl Imported<'_> {
     }
 }
 
+/// Whether a replica runs, and still has keys from before the start of its master.
+fn has_earlier_keys(replica: &NodeAnswers, master: &NodeAnswers) -> bool {
+    replica.field("master_link_status") == Some("down")
+        && replica.field("master_replid") != master.field("master_replid")
+        && replica.loaded_keys().is_some_and(|keys| keys > 0)
+}
+
 /// A save resets the count of changes. The offset alone would grow with each ping to a replica.
 fn has_taken_no_write(answers: &NodeAnswers) -> bool {
     let counts = ["rdb_changes_since_last_save", "rdb_saves"];
     counts.iter().all(|name| answers.field(name) == Some("0"))
 }
 
+/// That of the snapshot with which a master has started. An append-only file has none.
+pub(super) fn loaded_position(answers: &NodeAnswers) -> Option<Position> {
+    if answers.appends() {
+        None
+    } else {
+        continued(answers)
+    }
+}
+
 /// Each start draws a new replication id, so two equal copies would seem to have diverged. A node that has taken no write
-/// therefore counts as the file that it has loaded. An append-only file has no position.
+/// therefore counts as the file that it has loaded.
 pub(super) fn of_started_master(
     node: usize,
     id: NodeId,
@@ -57,14 +79,16 @@ pub(super) fn of_started_master(
     is_unchanged: bool,
     known: &RealCluster,
 ) -> ShardCopy {
-    let loaded = continued(answers).filter(|_| !answers.appends());
+    let loaded = loaded_position(answers);
     let present = position(answers);
     let has_not_advanced = (loaded.as_ref().zip(present.as_ref()))
         .is_some_and(|(loaded, present)| loaded.offset == present.offset);
     let (place, position, continues) = if has_not_advanced || is_unchanged {
         (Place::LoadedFiles, loaded, None)
+    } else if loaded.is_some() {
+        (Place::Memory, present, loaded)
     } else {
-        (Place::Memory, present.filter(|_| loaded.is_some()), loaded)
+        (Place::Memory, None, None)
     };
     ShardCopy {
         node,
@@ -72,6 +96,8 @@ pub(super) fn of_started_master(
         place,
         content: Content::Seen(Seen {
             keys: answers.loaded_keys(),
+            removed_keys: answers.removed_keys(),
+            has_other_file: has_ignored_snapshot(id, answers, known),
             position,
             continues,
             ..times_of_file(id, answers, known)
@@ -83,14 +109,17 @@ pub(super) fn of_started_master(
 
 /// A master appends each key that expires. So a time after its start is no write that an older copy could have.
 fn times_of_file(id: NodeId, answers: &NodeAnswers, known: &RealCluster) -> Seen {
-    let look = latest_look(known, id).filter(|_| answers.appends());
+    if !answers.appends() {
+        return Seen::default();
+    }
+    let look = latest_look(known, id);
     let start_ms = started_ms(answers);
     match look.and_then(|look| look.append_only.as_ref()) {
         Some(Ok(file)) if start_ms.is_some_and(|ms| !file.has_changed_since(ms)) => {
             Seen::of_append_only_file(file)
         }
         Some(_) | None => Seen {
-            needs_files: answers.appends() && look.is_none(),
+            needs_files: look.is_none(),
             ..Seen::default()
         },
     }

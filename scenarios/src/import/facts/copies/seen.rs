@@ -34,13 +34,13 @@ struct Evidence<'a> {
 pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> ShardCopy {
     let (known, named) = (imported.known, &imported.nodes[node]);
     let of_master = &imported.nodes[master];
-    let ended = if of_master.is_lost { of_master } else { named };
+    let ended = [of_master, named].into_iter().find(|own| own.is_lost);
     let evidence = Evidence {
         imported,
         id: id_in_files(named, known),
         master: of_master.node.id,
         is_master: node == master,
-        contact: LastContact::without(named.node.id, ended.node.id, known),
+        contact: ended.and_then(|ended| LastContact::without(named.node.id, ended.node.id, known)),
     };
     let process = imported.state.members[node].process;
     let runs = matches!(process, Ok(Process::Runs | Process::Hangs));
@@ -67,12 +67,17 @@ pub(super) fn copy(imported: &Imported<'_>, master: usize, node: usize) -> Shard
     } else {
         Holder::Other
     };
+    let heard = if place == Place::Memory && content != Content::NotSeen {
+        None
+    } else {
+        Heard::of(named.node.id, known)
+    };
     ShardCopy {
         node,
         holder,
         place,
         content,
-        heard: Heard::of(named.node.id, known).filter(|_| place != Place::Memory),
+        heard,
         is_loading: is_loading || is_syncing,
     }
 }
@@ -133,16 +138,25 @@ impl Evidence<'_> {
         let reaches_last_heard = self.reaches_last_heard(answers) == Some(true);
         let end_s = end_ms.map(|ms| ms / 1000);
         let file = self.look().and_then(|look| look.append_only.as_ref());
-        let times = match file.filter(|_| has_file && !reaches_last_heard) {
-            Some(Ok(file)) => self.of_appended(file, started_ms(answers).filter(|_| has_restarted)),
-            Some(Err(Unreadable)) | None => Seen {
-                has_all_until_s: end_s.filter(|_| reaches_last_heard),
+        let times = match file {
+            _ if reaches_last_heard => Seen {
+                has_all_until_s: end_s,
+                has_none_after_s: end_s,
+                ..Seen::default()
+            },
+            Some(Ok(file)) if has_file && has_restarted => {
+                self.of_appended(file, started_ms(answers))
+            }
+            Some(Ok(file)) if has_file => self.of_appended(file, None),
+            Some(_) | None => Seen {
                 has_none_after_s: end_s,
                 ..Seen::default()
             },
         };
         Seen {
             keys: answers.keys(),
+            removed_keys: answers.removed_keys(),
+            has_other_file: has_ignored_snapshot(self.id, answers, self.imported.known),
             // An append-only file has no replication id, so the node has drawn a new one.
             position: position(answers).filter(|_| !(has_file && has_restarted)),
             continues: continued(answers),
@@ -166,7 +180,10 @@ impl Evidence<'_> {
             ..
         } = self.imported;
         let serving = state.owners().filter(|owner| !nodes[*owner].is_lost);
-        let answers = serving.filter_map(|owner| known.answers.get(&nodes[owner].node.id));
+        let others = serving
+            .map(|owner| nodes[owner].node.id)
+            .filter(|id| *id != self.master);
+        let answers = others.filter_map(|id| known.answers.get(&id));
         answers
             .flat_map(|answers| [position(answers), continued(answers)])
             .any(|theirs| theirs.is_some_and(|theirs| theirs.id == own.id))
@@ -264,6 +281,17 @@ impl Seen {
             ..Self::default()
         }
     }
+}
+
+/// A node with `appendonly yes` and no append-only file starts empty, whatever its snapshot has.
+pub(super) fn has_ignored_snapshot(
+    node: NodeId,
+    answers: &NodeAnswers,
+    known: &RealCluster,
+) -> bool {
+    let snapshot = latest_look(known, node).and_then(|look| look.snapshot.as_ref());
+    let has_keys = matches!(snapshot, Some(Ok(snapshot)) if snapshot.keys > 0);
+    has_keys && answers.appends() && answers.loaded_keys() == Some(0)
 }
 
 /// Such files are those of a forgotten node, or of another cluster.

@@ -223,10 +223,47 @@ fn a_master_that_has_restarted_is_replaced_only_by_a_copy_that_was_seen_to_have_
     }
     let empty = || pair().restarted(0, "");
     empty().gives("look at r2a");
-    empty().keep("r2a").gives("keep [r2a], save []");
+    empty().keep("r2a").gives("keep [r2a], save [m2]");
     empty()
         .look(R2A, &snapshot(200, 'a', 900))
-        .gives("keep [r2a], save []");
+        .gives("keep [r2a], save [m2]");
+}
+
+#[test]
+fn a_running_replica_counts_until_it_has_copied_the_master_that_has_restarted() {
+    let loaded = format!(
+        "master_replid2:{}\nsecond_repl_offset:101\nmaster_repl_offset:100",
+        history('a')
+    );
+    let beside = |history| {
+        let stopped = Evidence::default()
+            .restarted(10, &loaded)
+            .look(R2A, &snapshot(100, 'a', 500));
+        stopped.info(R2B, replica(300, history, 900, 50))
+    };
+    beside('a').gives("keep [r2b], save [m2]");
+    beside('f').gives("keep [r2a], save [m2]");
+}
+
+#[test]
+fn the_late_file_of_a_full_sync_is_no_reason_to_stop_a_master_with_the_same_keys() {
+    let synced = |keys: u64| {
+        let file = format!("base-keys={keys} base-time=990 aof-time=990 aof-bytes=0");
+        let master = pair().restarted(100, "aof_enabled:1");
+        master.look(M2, &appended(900)).look(R2A, &file)
+    };
+    synced(100).gives("keep [m2], save [r2a]");
+    synced(101).gives("keep [r2a], save [m2]");
+}
+
+#[test]
+fn an_empty_node_must_be_saved_if_a_look_shows_a_snapshot_that_it_has_not_loaded() {
+    let empty = replica(0, 'c', 0, -1) + "aof_enabled:1\n";
+    let beside = pair().info(R2A, empty).look(M2, &appended(1000));
+    beside.gives("keep [m2], save []");
+    beside
+        .look(R2A, &snapshot(300, 'a', 900))
+        .gives("keep [m2], save [r2a]");
 }
 
 #[test]
@@ -245,10 +282,8 @@ fn a_master_that_may_have_restarted_empty_is_no_reason_to_overwrite_a_dead_repli
         .info(R2A, replica(3, 'b', 90, 100))
         .heard(M2, 90);
     in_sync.gives("look at m2 r2b");
-    in_sync
-        .gone("m2")
-        .look(R2B, &snapshot(300, 'a', 900))
-        .gives("diverged");
+    let seen = in_sync.look(R2B, &snapshot(300, 'a', 900));
+    seen.look(M2, &snapshot(3, 'b', 90)).gives("diverged");
 }
 
 #[test]

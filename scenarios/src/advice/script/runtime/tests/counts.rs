@@ -1,6 +1,6 @@
 //! A count of keys is right, and costs the node no key.
 
-use std::process::Command;
+use std::process::{Command, Output};
 
 use super::servers::{SLOT, Servers};
 use crate::advice::script::runtime::called_by;
@@ -19,14 +19,18 @@ fn filled() -> Option<Servers> {
 }
 
 /// `cli` is the body of the function that sends a command.
-#[track_caller]
-fn count(cli: &str, slots: &str) -> usize {
-    let end = format!("prepare; on master count_keys {slots} && echo $keys");
+fn run(cli: &str, call: &str) -> Output {
+    let end = format!("prepare; on master {call}");
     let script = format!(
         "variables() {{ :; }}\ncli() {{ shift; {cli}; }}\n{}{end}",
         called_by(&end)
     );
-    let output = Command::new("sh").args(["-c", &script]).output().unwrap();
+    Command::new("sh").args(["-c", &script]).output().unwrap()
+}
+
+#[track_caller]
+fn count(cli: &str, slots: &str) -> usize {
+    let output = run(cli, &format!("count_keys {slots} && echo $keys"));
     let printed = String::from_utf8_lossy(&output.stdout);
     printed
         .trim()
@@ -69,4 +73,23 @@ fn a_count_without_a_script_covers_every_database() {
   *) awk '/SELECT/ { db = $2; print "OK" } /COUNTKEYS/ { print (db == 12 && $3 == 0) ? 100 : 0 }'
 esac"#;
     assert_eq!(count(NODE, "0-9"), 100);
+}
+
+#[test]
+fn only_keys_that_were_removed_since_redrill_looked_excuse_a_low_count() {
+    let Some(servers) = filled() else { return };
+    let expiries = (0..KEYS / 2).map(|key| format!("PEXPIRE {{b}}{key} 200\n"));
+    servers.ask("master", &expiries.collect::<String>());
+    servers.wait(
+        "master",
+        "INFO stats",
+        &format!("expired_keys:{}", KEYS / 2),
+    );
+    for (removed_before, passes) in [(0, true), (KEYS / 2, false)] {
+        let output = run(
+            &client(&servers),
+            &format!("compare_keys {KEYS} {removed_before}"),
+        );
+        assert_eq!(output.status.success(), passes, "{output:?}");
+    }
 }
