@@ -42,6 +42,12 @@ pub(crate) enum Step {
     Script(Repair),
 }
 
+impl Step {
+    pub(crate) fn stops_stranger(&self) -> bool {
+        matches!(self, Self::ByHand(text) if text.starts_with("Stop the node at the old address"))
+    }
+}
+
 pub(crate) struct Repair {
     when: Option<String>,
     /// Its condition and title.
@@ -167,10 +173,12 @@ impl Answer {
         !self.problems.is_empty() && warnings.any(|warning| warning.contains("check the network"))
     }
 
-    /// Whether it has a step with these words.
-    pub(crate) fn says(&self, words: &str) -> bool {
-        let mut steps = self.steps.iter();
-        steps.any(|step| matches!(step, Step::ByHand(text) if text.contains(words)))
+    /// The step by hand that has these words.
+    pub(crate) fn step_with(&self, words: &str) -> Option<&str> {
+        self.steps.iter().find_map(|step| match step {
+            Step::ByHand(text) if text.contains(words) => Some(text.as_str()),
+            Step::ByHand(_) | Step::Script(_) => None,
+        })
     }
 
     /// Whether a node runs that its table has as stopped.
@@ -240,6 +248,24 @@ impl Answer {
         self.ids
             .values()
             .any(|id| cluster.with_id(*id) == Some(node))
+    }
+
+    /// Those that are stopped and can start.
+    pub(crate) fn forgotten_masters(
+        &self,
+        cluster: &Cluster<'_>,
+        can_start: &[bool],
+    ) -> Vec<usize> {
+        let is_meant = |node: &usize| {
+            let had_slots = cluster
+                .last_state(*node)
+                .is_some_and(|last| !last.slots.is_empty());
+            had_slots
+                && can_start[*node]
+                && cluster.address(*node).is_none()
+                && !self.lists(*node, cluster)
+        };
+        cluster.nodes().filter(is_meant).collect()
     }
 
     /// The nodes whose names are words of this sentence.

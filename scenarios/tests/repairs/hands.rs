@@ -12,7 +12,7 @@ use crate::cluster::Cluster;
 use crate::files::{self, Files};
 use crate::keys::{self, Keys};
 
-/// From the start of the nodes of a host until the operator is back at the terminal.
+/// From the start of a node until the operator is back at the terminal.
 const BOOT_MS: u64 = 10_000;
 
 #[derive(Clone, Copy)]
@@ -81,11 +81,7 @@ impl<'a> Hands<'a> {
 
     pub(crate) fn obey(&mut self, cluster: &mut Cluster<'_>, answer: &Answer, text: &str) {
         if text.contains("each stopped node that is not in the table") {
-            for node in cluster.nodes() {
-                if cluster.address(node).is_none() && !answer.lists(node, cluster) {
-                    self.work_on(cluster, node, Work::Save, text);
-                }
-            }
+            self.save_unlisted(cluster, answer, text);
         }
         for (before, after, work) in PHRASES {
             let rest = text.split_once(before).map(|(_, rest)| rest);
@@ -94,6 +90,27 @@ impl<'a> Hands<'a> {
             };
             for node in answer.named_in(names, cluster) {
                 self.work_on(cluster, node, work, text);
+            }
+        }
+    }
+
+    pub(crate) fn start_forgotten(
+        &mut self,
+        cluster: &mut Cluster<'_>,
+        answer: &Answer,
+        masters: &[usize],
+        text: &str,
+    ) {
+        self.save_unlisted(cluster, answer, text);
+        for master in masters {
+            self.work_on(cluster, *master, Work::Start, text);
+        }
+    }
+
+    fn save_unlisted(&mut self, cluster: &mut Cluster<'_>, answer: &Answer, text: &str) {
+        for node in cluster.nodes() {
+            if cluster.address(node).is_none() && !answer.lists(node, cluster) {
+                self.work_on(cluster, node, Work::Save, text);
             }
         }
     }
@@ -147,7 +164,7 @@ impl<'a> Hands<'a> {
                 cluster.start(other);
             }
         }
-        if !at.hosts.is_empty() {
+        if !at.hosts.is_empty() || at.hesitates {
             cluster.sleep(BOOT_MS);
         }
     }

@@ -174,7 +174,8 @@ impl Suite {
         for (Named { name, selection }, verdict) in self.cases.iter().zip(verdicts) {
             let has_failed =
                 verdict.is_bad() || needs_all && matches!(verdict, Verdict::NoRepair(_));
-            if let Some(surprise) = open.surprise(name, has_failed) {
+            let failure = has_failed.then(|| format!("{verdict:?}"));
+            if let Some(surprise) = open.surprise(name, failure.as_deref()) {
                 let test = self.test;
                 surprises += &format!(
                     "{name} {surprise}: {verdict:?}. Repeat it: {server}{selection} cargo t --test repairs {test} -- --nocapture\n"

@@ -2,41 +2,59 @@
 
 use std::collections::BTreeMap;
 
+use serde::Deserialize;
+
 pub(crate) struct OpenFailures {
     /// By the name of the case.
-    causes: BTreeMap<String, String>,
+    all: BTreeMap<String, Failure>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Failure {
+    /// As the test prints it.
+    verdict: String,
+    cause: String,
 }
 
 impl OpenFailures {
     pub(crate) fn parse(text: &str) -> Self {
-        Self {
-            causes: toml::from_str(text).unwrap(),
-        }
+        let all: BTreeMap<String, Failure> = toml::from_str(text).unwrap();
+        assert!(all.values().all(|failure| !failure.cause.is_empty()));
+        Self { all }
     }
 
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
-        self.causes.keys().map(String::as_str)
+        self.all.keys().map(String::as_str)
     }
 
-    /// Why this result of a case must fail the test.
-    pub(crate) fn surprise(&self, name: &str, has_failed: bool) -> Option<&'static str> {
-        match (self.causes.contains_key(name), has_failed) {
-            (false, true) => Some("fails"),
-            (true, false) => Some("passes, so remove it from open-failures.toml"),
-            (true, true) | (false, false) => None,
+    /// Why this result of a case must fail the test. `failure` is its verdict, if that is one.
+    pub(crate) fn surprise(&self, name: &str, failure: Option<&str>) -> Option<&'static str> {
+        match (self.all.get(name), failure) {
+            (None, Some(_)) => Some("fails"),
+            (Some(_), None) => Some("passes, so remove it from open-failures.toml"),
+            (Some(known), Some(verdict)) if known.verdict != verdict => {
+                Some("fails in another way than listed")
+            }
+            (Some(_), Some(_)) | (None, None) => None,
         }
     }
 }
 
 #[test]
 fn only_a_new_failure_and_a_listed_success_are_surprises() {
-    let list = OpenFailures::parse("known = 'its cause'");
-    let results = [
-        ("known", true),
-        ("known", false),
-        ("new", true),
-        ("new", false),
-    ];
-    let surprises = results.map(|(name, has_failed)| list.surprise(name, has_failed).is_some());
-    assert_eq!(surprises, [false, true, true, false]);
+    let list = OpenFailures::parse("known = { verdict = 'NoRepair', cause = 'its cause' }");
+    for (name, failure, is_surprise) in [
+        ("known", Some("NoRepair"), false),
+        ("known", Some("Worse"), true),
+        ("known", None, true),
+        ("new", Some("NoRepair"), true),
+        ("new", None, false),
+    ] {
+        assert_eq!(
+            list.surprise(name, failure).is_some(),
+            is_surprise,
+            "{name} {failure:?}"
+        );
+    }
 }

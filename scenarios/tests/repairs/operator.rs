@@ -17,6 +17,8 @@ const MOST_ROUNDS: usize = 6;
 const MOST_SCRIPT_ROUNDS: usize = 3;
 const MOST_CAUTIONS: usize = 2;
 
+const IF_FORGOTTEN: &str = "If a stopped master that the cluster has forgotten";
+
 pub(crate) struct Operator<'a, 'c> {
     case: &'a Case,
     cluster: &'a mut Cluster<'c>,
@@ -141,13 +143,25 @@ impl<'a, 'c> Operator<'a, 'c> {
             return false;
         }
         let can_start = &self.case.at.can_start;
-        let has_moved = answer.says("run at new addresses")
+        let has_moved = answer.step_with("run at new addresses").is_some()
             && answer.takes_running_for_stopped(self.cluster, can_start);
         if has_moved && self.added.addresses.is_empty() {
             let members = self.cluster.members().into_iter();
             self.added.addresses = members
                 .filter_map(|node| Some(self.cluster.address(node)?.to_string()))
                 .collect();
+            return false;
+        }
+        let forgotten = answer.forgotten_masters(self.cluster, can_start);
+        if let Some(step) = answer.step_with(IF_FORGOTTEN)
+            && !forgotten.is_empty()
+        {
+            self.hands
+                .start_forgotten(self.cluster, answer, &forgotten, step);
+            let addresses = forgotten
+                .iter()
+                .filter_map(|node| self.cluster.address(*node));
+            self.added.addresses = addresses.map(|address| address.to_string()).collect();
             return false;
         }
         if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
@@ -194,9 +208,17 @@ impl<'a, 'c> Operator<'a, 'c> {
     /// Returns false if the operator sees that the answer is out of date.
     fn take_steps(&mut self, answer: &Answer) -> bool {
         let has_scripts = answer.repairs().next().is_some();
-        let needed = has_scripts.then(|| self.at_stake());
-        let needed = needed.unwrap_or_default();
-        for step in &answer.steps {
+        // Our count takes time, in which a replica could copy a node at the address of its master.
+        let mut steps = answer.steps.iter().peekable();
+        if let Some(Step::ByHand(text)) = steps.next_if(|step| step.stops_stranger()) {
+            self.hands.obey(self.cluster, answer, text);
+        }
+        let needed = if has_scripts {
+            self.at_stake()
+        } else {
+            Keys::new()
+        };
+        for step in steps {
             match step {
                 Step::ByHand(text) if answer.holds_running_node(text, self.cluster) => {
                     return false;

@@ -214,6 +214,10 @@ fn by_writes(case: &Case, followed: &Followed, waited: &Waited, others: &[Outcom
         (true, 0) => Worse("it recovers without a script, and a simple way keeps more"),
         (true, _) => Worse("a simple way keeps more"),
         (false, _) if waited.outcome.is_up => NeedsNoRepair,
+        // Its last steps restore settings, and compare the keys.
+        (false, _) if did.has_stopped && !did.is_overtaken => {
+            NoRepair("it comes up, but the script stops")
+        }
         (false, _) if has_simple_repair => Best,
         (false, _) => OnlyRepair,
     }

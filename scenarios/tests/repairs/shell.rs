@@ -115,7 +115,7 @@ impl<'a, 'c, 'h> Terminal<'a, 'c, 'h> {
             let script = block.replace(BEGIN, &format!("{OPERATOR}{options}{BEGIN}"));
             let code = self.run(&script, folder.path());
             let asked = self.last_step.take();
-            let Some(step) = asked.filter(|_| code == Some(NEEDS_CONFIRMATION)) else {
+            let (Some(NEEDS_CONFIRMATION), Some(step)) = (code, asked) else {
                 self.pasted.has_stopped = code != Some(0);
                 return self.pasted;
             };
