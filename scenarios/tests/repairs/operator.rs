@@ -172,6 +172,17 @@ impl<'a, 'c> Operator<'a, 'c> {
             return false;
         }
         self.look(answer);
+        if answer
+            .step_with("Ask redrill again, with the address of")
+            .is_some()
+        {
+            let started = forgotten
+                .iter()
+                .filter_map(|node| self.cluster.address(*node));
+            self.added
+                .addresses
+                .extend(started.map(|address| address.to_string()));
+        }
         let is_up = !answer.asks_again && self.cluster.comes_up(self.case.at.patience_ms);
         // Each script ends with the request to check the result. That can show more only if a replica waits.
         is_up
