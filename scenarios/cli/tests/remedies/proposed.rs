@@ -493,12 +493,15 @@ fn the_files_of_a_dead_master_are_saved_before_its_frozen_replica_may_continue()
 #[test]
 fn the_files_of_stopped_nodes_are_to_be_copied_only_if_their_shard_has_had_a_failover() {
     let former = line(4, "master,fail", None, "");
+    let both = former.clone() + &line(5, "slave,fail", Some(4), "");
+    let look = format!(
+        "redrill-files {} at=1000 slot=0 aof-time=900 aof-bytes=9 end\n",
+        id(4)
+    );
     for (stopped, to_copy) in [
-        (former.clone(), Some("192.0.2.4:6379 to")),
-        (
-            former + &line(5, "slave,fail", Some(4), ""),
-            Some("192.0.2.4:6379 and 192.0.2.5:6379 to"),
-        ),
+        (former, Some("192.0.2.4:6379 to")),
+        (both.clone(), Some("192.0.2.4:6379 and 192.0.2.5:6379 to")),
+        (both + &look, Some("192.0.2.4:6379 and 192.0.2.5:6379 to")),
         (line(4, "slave,fail", Some(3), ""), None),
     ] {
         let folder = tempfile::tempdir().unwrap();
@@ -512,5 +515,61 @@ fn the_files_of_stopped_nodes_are_to_be_copied_only_if_their_shard_has_had_a_fai
             Some(nodes) => assert_has(&out, &format!("next: Copy the files of {nodes}")),
             None => assert!(!out.contains("Copy the files"), "{out}"),
         }
+    }
+}
+
+#[test]
+fn a_frozen_replica_may_continue_only_after_its_empty_master_has_stopped() {
+    let list =
+        masters("master") + &line(4, "slave,fail", Some(3), "").replace(" 0 0 ", " 901000 900000 ");
+    for (keys, uptime_s, first) in [
+        (0, 50, "First stop the master m3"),
+        (9, 50, "First copy the files of r3"),
+        (0, 500, "Look at the process"),
+    ] {
+        let info = format!("server_time_usec:1000000000 uptime_in_seconds:{uptime_s} loading:0");
+        let mut nodes = Nodes::of_masters(&list).with(3, &list, keys, &info);
+        nodes.answers.entry(address(4)).or_default().hangs = true;
+        let warnings = nodes.examine(&list).diagnosis.warnings;
+        let found = warnings
+            .iter()
+            .find(|found| found.code == codes::MASTER_HANGS);
+        assert_has(&found.unwrap().next_steps[0].action.in_drill(), first);
+    }
+}
+
+#[test]
+fn the_files_of_another_lost_shard_are_saved_before_a_frozen_master_brings_the_quorum_back() {
+    let list = masters("master,fail").replace("master - 0 0 2", "master,fail - 0 0 2")
+        + &line(4, "slave", Some(3), "");
+    let mut nodes = Nodes::default()
+        .with(1, &list, 1000, "")
+        .with(4, &list, 9, &unlinked(8, 500));
+    nodes.answers.entry(address(2)).or_default().hangs = true;
+    assert_in_order(
+        &nodes.advice(&list),
+        &["Copy the files of m3 to", "kill -CONT"],
+    );
+}
+
+#[test]
+fn a_look_does_not_replace_a_master_whose_link_is_connected_in_the_only_list() {
+    for (link, has_script) in [("connected", false), ("disconnected", true)] {
+        let folder = tempfile::tempdir().unwrap();
+        let list = masters("master,fail").replace("3 connected", &format!("3 {link}"))
+            + &line(4, "slave,fail", Some(3), "");
+        let looks = [(3, 700), (4, 800)].map(|(node, time)| {
+            format!(
+                "redrill-files {} at=1000 aof-time={time} aof-bytes=9 end\n",
+                id(node)
+            )
+        });
+        std::fs::write(
+            folder.path().join("nodes.txt"),
+            own(1, &list) + &looks.concat(),
+        )
+        .unwrap();
+        let out = redrill(folder.path(), &["incident", "nodes.txt"]).out;
+        assert_eq!(out.contains("repair-1.sh"), has_script, "{out}");
     }
 }

@@ -235,7 +235,7 @@ impl<'a> Chosen<'a> {
             start,
             is_loading: copy.is_loading,
             may_have_keys: !copy.is_empty(),
-            count: copy.count(),
+            count: self.imported.count(copy),
             position,
             appendonly: self.appendonly(copy),
         })

@@ -60,6 +60,8 @@ impl Open {
                 open.loading_masters
                     .extend(loading.map(|master| master.node));
             }
+            open.silent
+                .extend(may_be_frozen(imported, shard).then_some(shard.master));
             open.add_choice(imported, shard, choice);
         }
         open.files.extend(imported.may_have_last_copy());
@@ -179,6 +181,16 @@ impl Open {
             return None;
         })
     }
+}
+
+/// A list shows a master that is frozen as failed, and its link as connected. Its files then lack what its memory has.
+fn may_be_frozen(imported: &Imported<'_>, shard: &Shard) -> bool {
+    let known = imported.known;
+    let is_open = known.asked.is_none() && !known.has_only_files() && shard.named.is_none();
+    let is_looked_at = shard
+        .of_listed_master()
+        .is_some_and(|master| !master.runs() && master.seen().is_some());
+    is_open && is_looked_at && imported.nodes[shard.master].node.link_up
 }
 
 /// The step for the case `when`. The option is for one of these nodes.
@@ -308,6 +320,25 @@ impl Inquiry {
             steps,
             of_unlisted: of_unlisted(imported),
             lacks_evidence,
+        }
+    }
+
+    /// When that master continues, the quorum may be back, and any replica of another lost master can win.
+    pub(super) fn beside_hanging_master(imported: &Imported<'_>) -> Self {
+        let shards = imported.lost_shards().iter();
+        let others = shards.filter(|shard| !shard.of_listed_master().is_some_and(ShardCopy::runs));
+        let stopped = others
+            .flat_map(|shard| &shard.copies)
+            .filter(|copy| imported.may_start(copy));
+        let names = imported.names(stopped.map(|copy| copy.node));
+        let chores = [Kind::Hold, Kind::SaveFiles].map(|kind| Chore::of(kind, names.clone()));
+        Self {
+            first: chores
+                .iter()
+                .flatten()
+                .map(|chore| chore.step(imported))
+                .collect(),
+            ..Self::default()
         }
     }
 

@@ -74,7 +74,7 @@ pub(crate) fn tried(
     let inquiry = if master_hangs::way_out(imported).is_none() {
         Inquiry::of(imported)
     } else {
-        Inquiry::default()
+        Inquiry::beside_hanging_master(imported)
     };
     let mut tried = match of_lone_nodes::repair(imported, diagnosis, drill) {
         None => of_listed_nodes(imported, diagnosis, drill, inquiry, progress),

@@ -39,7 +39,11 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         .filter(|master| seems_dead(imported, *master));
     let each = dead.map(|master| {
         let name = |node: usize| imported.nodes[node].name.as_str();
+        let hangs = |replica: usize| state.members[replica].process == Ok(Process::Hangs);
         let why = match state.lack_of_heirs(master) {
+            Ok(Some(Obstacle::ReplicasLost)) if state.replicas_of(master).any(hangs) => {
+                "no replica of it answers".into()
+            }
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
             Ok(None) | Err(_) => "no replica has taken over".into(),
         };

@@ -8,7 +8,7 @@ use redrill_sim::judge::cluster_state::Process;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{some_of, warning};
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 
 fn hanging_masters<'a>(imported: &'a Imported<'_>) -> Option<Vec<&'a str>> {
     let state = &imported.state;
@@ -56,9 +56,35 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     })?;
     let title = title(&hanging);
     let step = "Look at the process: it may be stopped (kill -CONT), swap, or wait for its disk";
-    Some(
-        warning(codes::MASTER_HANGS, title)
-            .nodes(hanging)
-            .next(NextStep::new(step)),
-    )
+    let mut found = warning(codes::MASTER_HANGS, title).nodes(hanging);
+    let beside = imported.frozen_beside_restarted();
+    found
+        .next_steps
+        .extend(beside.map(|(replica, master)| before_it_continues(imported, replica, master)));
+    Some(found.next(NextStep::new(step)))
+}
+
+/// To stop a master is an outage, which is worth it only if the master is empty.
+fn before_it_continues(
+    imported: &Imported<'_>,
+    replica: &NamedNode,
+    master: &NamedNode,
+) -> NextStep {
+    let answers = imported.known.answers.get(&master.node.id);
+    let is_empty = answers.is_some_and(|answers| answers.loaded_keys() == Some(0));
+    let (replica, master) = (Sentence::node(&replica.name), Sentence::node(&master.name));
+    NextStep::new(if is_empty {
+        sentence!(
+            "First stop the master {}, and disable its automatic restart. It has restarted without keys, and {} would copy that. \
+             When that replica answers, ask again",
+            master,
+            replica
+        )
+    } else {
+        sentence!(
+            "First copy the files of {} to a safe place. Its master {} has restarted, and overwrites them when it continues",
+            replica,
+            master
+        )
+    })
 }

@@ -64,8 +64,9 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
 
 /// Empty if another diagnostic says when the nodes may start. Only `INFO` shows whether a master has restarted.
 pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
-    let has_rivals =
-        imported.has_lost_master() || !older_than_replica::at_risk(imported).is_empty();
+    let has_rivals = imported.has_lost_master()
+        || !older_than_replica::at_risk(imported).is_empty()
+        || imported.frozen_beside_restarted().next().is_some();
     let mut replicas = imported
         .nodes
         .iter()
@@ -89,10 +90,13 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
 
 /// For the stopped nodes whose shard has had a failover without them. The replica that won may have been far behind.
 fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+    let is_replaced = |id| imported.find(id).is_some_and(|master| !master.owns_slots());
     let names = imported.names_if(|named| {
-        let master = named.node.replica_of.and_then(|id| imported.find(id));
-        let is_listed_so = named.has(NodeFlags::MASTER) || master.is_some();
-        named.is_lost && !named.is_added && is_listed_so && !master.unwrap_or(named).owns_slots()
+        // A look moves such a node to its present shard, so we ask the lists.
+        let views = imported.known.views.iter();
+        let mut masters = views.filter_map(|view| view.line(named.node.id)?.replica_of);
+        let was_master = named.has(NodeFlags::MASTER) && !named.owns_slots();
+        named.is_lost && !named.is_added && (was_master || masters.any(is_replaced))
     })?;
     Some(NextStep::new(sentence!(
         "Copy the files of {} to a safe place. A start overwrites them, and they may have writes that the new master lacks",

@@ -85,8 +85,6 @@ pub(crate) enum Content {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Seen {
     pub(crate) keys: Option<u64>,
-    /// Those that its process has expired or evicted. One that starts begins with 0.
-    pub(crate) removed_keys: u64,
     pub(crate) position: Option<Position>,
     /// The end of the history that it continues under a new id, after a failover or a restart.
     pub(crate) continues: Option<Position>,
@@ -113,19 +111,11 @@ pub(crate) struct Seen {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Count {
     pub(crate) keys: u64,
-    /// See [`Seen::removed_keys`].
+    /// Those that its process has expired or evicted. One that starts begins with 0.
     pub(crate) removed: u64,
 }
 
 impl ShardCopy {
-    pub(crate) fn count(&self) -> Option<Count> {
-        let seen = self.seen()?;
-        Some(Count {
-            keys: seen.keys?,
-            removed: seen.removed_keys,
-        })
-    }
-
     pub(crate) fn is_master(&self) -> bool {
         self.holder == Holder::Master
     }
@@ -191,6 +181,18 @@ impl Imported<'_> {
     pub(crate) fn may_start(&self, copy: &ShardCopy) -> bool {
         let is_down = !copy.runs() && !copy.is_loading && !self.is_displaced(copy.node);
         is_down && (copy.content != Content::Gone || copy.is_master())
+    }
+
+    pub(crate) fn count(&self, copy: &ShardCopy) -> Option<Count> {
+        let answers = self.known.answers.get(&self.any_line(copy.node).id);
+        let removed = match answers {
+            Some(answers) if copy.runs() => answers.removed_keys(),
+            Some(_) | None => 0,
+        };
+        Some(Count {
+            keys: copy.seen()?.keys?,
+            removed,
+        })
     }
 
     /// The dead nodes whose shard no list shows. Each may have a copy of any.

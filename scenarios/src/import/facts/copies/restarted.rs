@@ -5,13 +5,25 @@
 use super::last_contact::{has_started_since, started_ms};
 use super::seen::{self, continued, has_ignored_snapshot, latest_look, position};
 use super::{Content, Holder, Place, Seen, Shard, ShardCopy};
-use crate::import::facts::imported::Imported;
+use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::answers::NodeAnswers;
 use crate::import::read::look::Position;
 use redrill_node::NodeId;
 
 impl Imported<'_> {
+    /// The replicas that hang, each with its master, which has started since. They copy it as soon as they continue.
+    pub(crate) fn frozen_beside_restarted(&self) -> impl Iterator<Item = (&NamedNode, &NamedNode)> {
+        let answers = |named: &NamedNode| self.known.answers.get(&named.node.id);
+        self.nodes.iter().filter_map(move |replica| {
+            let master = self.find(replica.node.replica_of?)?;
+            let is_meant = answers(replica)?.hangs
+                && !master.is_lost
+                && has_started_since(answers(master)?, replica.node.id, self.known);
+            is_meant.then_some((replica, master))
+        })
+    }
+
     /// Its running replicas are left out if they have copied it, or are doing so.
     pub(super) fn shard_of_restarted(&self, master: usize) -> Option<Shard> {
         if self.nodes[master].is_lost {
@@ -96,7 +108,6 @@ pub(super) fn of_started_master(
         place,
         content: Content::Seen(Seen {
             keys: answers.loaded_keys(),
-            removed_keys: answers.removed_keys(),
             has_other_file: has_ignored_snapshot(id, answers, known),
             position,
             continues,

@@ -155,7 +155,6 @@ impl Evidence<'_> {
         };
         Seen {
             keys: answers.keys(),
-            removed_keys: answers.removed_keys(),
             has_other_file: has_ignored_snapshot(self.id, answers, self.imported.known),
             // An append-only file has no replication id, so the node has drawn a new one.
             position: position(answers).filter(|_| !(has_file && has_restarted)),
