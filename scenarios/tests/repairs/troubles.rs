@@ -71,6 +71,8 @@ impl Case {
                         steps.insert(0, format!("before = true\n{step}").parse().unwrap())
                     }
                     Part::Gap { ms } => gap_ms = Some(ms),
+                    // A real server saves and loads in no simulated time.
+                    Part::Set { table: "data", .. } if servers.is_some() => {}
                     Part::Set { table, key, value } => {
                         let table = drill.entry(table).or_insert(Table::new().into());
                         table
