@@ -37,8 +37,7 @@ impl Rehearsal {
         let mut all = self.diagnostics.iter();
         if all.any(|found| found.code == codes::CLUSTER_DOWN) {
             // They are about later failures, and their step could be taken for one of the repair.
-            answer
-                .retain(|found| found.severity != Severity::Question || !found.cautions.is_empty());
+            answer.retain(|found| found.severity != Severity::Question);
         } else {
             let limits = self.limits.iter();
             let met = limits.filter(|limit| limit.outcome == ExpectationOutcome::Met);
