@@ -246,6 +246,12 @@ impl NextStep {
         of_lists.chain(&mut self.when).chain([&mut self.action])
     }
 
+    /// The steps to take in their order, and those with a condition at the end, for the case that the others do not fit.
+    pub(crate) fn split_way(steps: &[Self]) -> (&[Self], &[Self]) {
+        let last = steps.iter().rposition(|step| step.when.is_none());
+        steps.split_at(last.map_or(steps.len().min(1), |last| last + 1))
+    }
+
     /// The action with its condition.
     #[must_use]
     pub fn sentence(&self) -> Sentence {

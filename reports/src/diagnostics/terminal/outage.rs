@@ -82,10 +82,8 @@ impl Writer<'_> {
         self.numbered(steps, "");
     }
 
-    /// Numbers the steps. Those with a condition at the end are for the case that the others do not fit.
     pub(super) fn numbered(&mut self, steps: &[NextStep], indent_of_others: &str) {
-        let last = steps.iter().rposition(|step| step.when.is_none());
-        let (own, others) = steps.split_at(last.map_or(steps.len().min(1), |last| last + 1));
+        let (own, others) = NextStep::split_way(steps);
         for (number, step) in (1..).zip(own) {
             self.step_at(&format!("  {number}. "), "     ", step);
         }

@@ -56,10 +56,22 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNa
             @if !diagnostic.copies.is_empty() { (copies(&diagnostic.copies, names)) }
             (cautions(&diagnostic.cautions, names))
             (details("More about this", &diagnostic.details, names))
-            @for next in diagnostic.next_steps.iter().filter(|next| Some(*next) != shared) {
-                (step("Next:", next, names))
+            @if diagnostic.impact.is_some() || !diagnostic.copies.is_empty() {
+                (way(&diagnostic.next_steps, names))
+            } @else {
+                @for next in diagnostic.next_steps.iter().filter(|next| Some(*next) != shared) {
+                    (step("Next:", next, names))
+                }
             }
         }
+    }
+}
+
+fn way(steps: &[NextStep], names: &RealNames) -> Markup {
+    let (own, others) = NextStep::split_way(steps);
+    html! {
+        @for (number, next) in (1..).zip(own) { (step(&format!("{number}."), next, names)) }
+        @for next in others { (step("", next, names)) }
     }
 }
 
