@@ -573,3 +573,22 @@ fn a_look_does_not_replace_a_master_whose_link_is_connected_in_the_only_list() {
         assert_eq!(out.contains("repair-1.sh"), has_script, "{out}");
     }
 }
+
+#[test]
+fn a_forgotten_master_that_starts_from_its_snapshot_gets_its_append_only_file_back() {
+    let mut list: String = masters("master").split_inclusive('\n').take(2).collect();
+    list += &line(4, "slave,fail", None, "");
+    let mut nodes = Nodes::of_masters(&list);
+    nodes.looks = format!(
+        "redrill-files {} at=1000 slot=10923 snapshot-keys=9 snapshot-time=800 end\n\
+         redrill-files {} at=1000 aof-time=700 aof-bytes=9 end\n",
+        id(3),
+        id(4)
+    );
+    let steps = [
+        "m3 with appendonly no",
+        "has appendonly yes, turn that on now",
+        "Ask redrill again",
+    ];
+    assert_in_order(&nodes.advice(&list), &steps);
+}

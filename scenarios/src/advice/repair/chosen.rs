@@ -237,26 +237,24 @@ impl<'a> Chosen<'a> {
             may_have_keys: !copy.is_empty(),
             count: self.imported.count(copy),
             position,
-            appendonly: self.appendonly(copy),
+            appendonly: appendonly(self.imported, copy),
         })
     }
+}
 
-    /// A node that runs may have been started for an earlier repair that has stopped.
-    pub(super) fn appendonly(&self, copy: &ShardCopy) -> Option<Appendonly> {
-        let known = self.imported.known;
-        let declared = known.next_start("appendonly").value();
-        if copy.runs() {
-            let answers = known
-                .answers
-                .get(&self.imported.nodes.get(copy.node)?.node.id)?;
-            let is_off = answers.setting_in_info("appendonly") == Some("no");
-            return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
-        }
-        let usual = declared.or_else(|| known.running("appendonly").value());
-        match (copy.needs_appendonly()?, usual) {
-            (true, Some("yes")) | (false, Some("no")) => None,
-            (false, Some(_)) => Some(Appendonly::MustBeOn),
-            (value, _) => Some(Appendonly::Check(value)),
-        }
+/// A node that runs may have been started for an earlier repair that has stopped.
+pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Appendonly> {
+    let known = imported.known;
+    let declared = known.next_start("appendonly").value();
+    if copy.runs() {
+        let answers = known.answers.get(&imported.nodes.get(copy.node)?.node.id)?;
+        let is_off = answers.setting_in_info("appendonly") == Some("no");
+        return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
+    }
+    let usual = declared.or_else(|| known.running("appendonly").value());
+    match (copy.needs_appendonly()?, usual) {
+        (true, Some("yes")) | (false, Some("no")) => None,
+        (false, Some(_)) => Some(Appendonly::MustBeOn),
+        (value, _) => Some(Appendonly::Check(value)),
     }
 }

@@ -5,7 +5,7 @@
 
 use redrill_reports::diagnostics::NextStep;
 
-use super::chosen::Chosen;
+use super::chosen::{self, Chosen};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::restore::Appendonly;
 use crate::import::facts::copies::{Place, Shard};
@@ -47,7 +47,10 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     }
     for kind in [false, true].map(Kind::MatchAppendonly) {
         let heirs = chosen.heirs().filter(|copy| {
-            chosen.appendonly(copy).map(Appendonly::by_hand).as_ref() == Some(&kind)
+            chosen::appendonly(imported, copy)
+                .map(Appendonly::by_hand)
+                .as_ref()
+                == Some(&kind)
         });
         let names = imported.names(heirs.map(|copy| copy.node));
         chores.extend(Chore::of(kind, names));

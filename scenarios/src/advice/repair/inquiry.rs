@@ -5,6 +5,7 @@ use std::path::Path;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
+use super::chosen;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::phrases::some_of;
@@ -230,6 +231,7 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &Kept) -> Option<Vec<NextSt
         Chore::of(Kind::SaveFiles, imported.names(stopped)),
         Chore::of(Kind::SaveMemory, imported.names(running)),
         Chore::of(Kind::Start { appendonly }, [&named.name]),
+        chosen::appendonly(imported, copy).and_then(|own| Chore::of(own.by_hand(), [&named.name])),
     ];
     let mut steps: Vec<NextStep> = chores
         .iter()
