@@ -94,6 +94,14 @@ impl Chore {
         Sentence::list(groups.into_iter().flatten())
     }
 
+    /// One step for each kind, in this order. There is none without nodes.
+    pub(crate) fn steps(kinds: &[Kind], nodes: &[&str], imported: &Imported<'_>) -> Vec<NextStep> {
+        let chores = kinds
+            .iter()
+            .filter_map(|kind| Self::of(kind.clone(), nodes.iter().copied()));
+        chores.map(|chore| chore.step(imported)).collect()
+    }
+
     /// As a step that needs no script.
     pub(crate) fn step(&self, imported: &Imported<'_>) -> NextStep {
         let step = NextStep::new(self.sentence(&|name| {

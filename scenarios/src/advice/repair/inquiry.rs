@@ -124,11 +124,12 @@ impl Open {
     }
 
     fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
-        let hold = Chore::of(
-            Kind::Hold,
-            imported.names(self.not_to_start.iter().copied()),
-        );
-        let hold = hold.map(|chore| chore.step(imported));
+        let held = imported.names(self.not_to_start.iter().copied());
+        let kinds: &[Kind] = if self.waits_for_silent(imported) {
+            &[Kind::Hold, Kind::SaveFiles]
+        } else {
+            &[Kind::Hold]
+        };
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
             sentence!(
@@ -136,15 +137,8 @@ impl Open {
                 some_of(&loading)
             )
         });
-        let mut steps: Vec<NextStep> = kill.into_iter().map(NextStep::new).chain(hold).collect();
-        if self.waits_for_silent(imported) {
-            let save = Chore::of(
-                Kind::SaveFiles,
-                imported.names(self.not_to_start.iter().copied()),
-            );
-            steps.extend(save.map(|chore| chore.step(imported)));
-        }
-        steps
+        let kill = kill.into_iter().map(NextStep::new);
+        kill.chain(Chore::steps(kinds, &held, imported)).collect()
     }
 
     /// Whether only the answers of nodes that run are missing, although we have asked them.
@@ -333,13 +327,8 @@ impl Inquiry {
             .flat_map(|shard| &shard.copies)
             .filter(|copy| imported.may_start(copy));
         let names = imported.names(stopped.map(|copy| copy.node));
-        let chores = [Kind::Hold, Kind::SaveFiles].map(|kind| Chore::of(kind, names.clone()));
         Self {
-            first: chores
-                .iter()
-                .flatten()
-                .map(|chore| chore.step(imported))
-                .collect(),
+            first: Chore::steps(&[Kind::Hold, Kind::SaveFiles], &names, imported),
             ..Self::default()
         }
     }

@@ -41,10 +41,9 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
 /// No replica is known to have all that its master has.
 fn keep_masters(imported: &Imported<'_>) -> Vec<NextStep> {
     let replicas = older_than_replica::at_risk(imported);
-    let chores =
-        [Kind::Hold, Kind::SaveFiles, Kind::Release].map(|kind| Chore::of(kind, replicas.clone()));
-    let steps = chores.iter().flatten().map(|chore| chore.step(imported));
+    let kinds = [Kind::Hold, Kind::SaveFiles, Kind::Release];
+    let mut steps = Chore::steps(&kinds, &replicas, imported);
     let when = "the older writes matter more than those since the restart";
-    let otherwise = ask_with("--keep", &replicas, when.into());
-    steps.chain([otherwise]).collect()
+    steps.push(ask_with("--keep", &replicas, when.into()));
+    steps
 }
