@@ -80,7 +80,7 @@ pub struct NextStep {
     pub commands: Vec<String>,
     /// Only for `--details`, the page and JSON.
     pub details: Vec<Sentence>,
-    /// The number of the change of a plan that it stands for, from 1.
+    /// If `plan.sh` does this step, the number of that change in the plan. The first change is 1.
     #[serde(skip)]
     pub of_plan: Option<usize>,
 }

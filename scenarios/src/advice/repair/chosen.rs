@@ -154,8 +154,8 @@ impl<'a> Chosen<'a> {
         }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
         let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
-        // An empty one may follow a wiped master, whose pings raise its offset.
         let is_settled = shard.has_restarted && is_heir(shard.master);
+        // An empty one may follow a wiped master, whose pings raise its offset.
         let contained = others().filter(|copy| {
             copy.runs()
                 && !is_settled

@@ -68,7 +68,7 @@ impl RealCluster {
 }
 
 impl Diagnosed<'_> {
-    /// Lets [`Self::try_repairs`] also try the remedies of a cluster that is not down, and no steps for the drill.
+    /// [`Self::try_repairs`] then also tries the remedies of a cluster that is not down. It adds no steps to the drill.
     #[must_use]
     pub const fn for_incident(mut self) -> Self {
         self.is_for_incident = true;
@@ -105,10 +105,10 @@ impl Diagnosed<'_> {
             ),
         };
         let mut remedies = Vec::new();
-        if !is_for_incident {
-            text.extend(tried.drill_steps(&imported));
-        } else {
+        if is_for_incident {
             remedies = remedies::find(&imported, &diagnosis, &text, progress);
+        } else {
+            text.extend(tried.drill_steps(&imported));
         }
         let problems = problem_text(&diagnosis, &tried).into_iter().collect();
         Examined {

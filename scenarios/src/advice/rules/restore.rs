@@ -240,7 +240,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     // The checks before its start would fail after its election.
     let is_by_hand = elected.is_empty() && may_start_by_hand(layout, restores);
     change.on_each(elected, [Act::until_master()]);
-    let is_harmless = if all.has_gaps {
+    let before_release = if all.has_gaps {
         Act::until_in_sync()
     } else {
         let names = heirs().map(|heir| layout.name(heir.node));
@@ -250,7 +250,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     for heir in heirs() {
         restore_appendonly(layout, heir, &mut change);
     }
-    change.on_each(rivals(layout, restores), [is_harmless, bar("no")]);
+    change.on_each(rivals(layout, restores), [before_release, bar("no")]);
     for heir in heirs() {
         let name = layout.name(heir.node);
         let compare = Step::new(
