@@ -24,17 +24,19 @@ by_perl() {
 }
 
 # ask COMMAND: sends it to $node, and sets $reply. It looks up id:NODE and
-# address:NODE.
+# address:NODE. That loop would take bash minutes for thousands of slots.
 ask() {
-  for word; do
-    shift
-    case $word in
-      CONFIG) set -- "$@" "$config" ;;
-      id:*) id_of "${word#*:}" || return; set -- "$@" "$id" ;;
-      address:*) set -- "$@" $(address "${word#*:}") ;;
-      *) set -- "$@" "$word" ;;
-    esac
-  done
+  case " $*" in *' CONFIG'* | *' id:'* | *' address:'*)
+    for word; do
+      shift
+      case $word in
+        CONFIG) set -- "$@" "$config" ;;
+        id:*) id_of "${word#*:}" || return; set -- "$@" "$id" ;;
+        address:*) set -- "$@" $(address "${word#*:}") ;;
+        *) set -- "$@" "$word" ;;
+      esac
+    done
+  esac
   reply=$(cli "$node" "$@" 2>&1 </dev/null | tr -d '\r')
 }
 id_of() {
