@@ -592,3 +592,23 @@ fn a_forgotten_master_that_starts_from_its_snapshot_gets_its_append_only_file_ba
     ];
     assert_in_order(&nodes.advice(&list), &steps);
 }
+
+#[test]
+fn the_only_copy_is_saved_before_its_start_unless_a_look_has_shown_its_file() {
+    let list = masters("master,fail");
+    let advice = |looks: String| {
+        let mut nodes = Nodes::of_masters(&list);
+        nodes.answers.remove(&address(3));
+        Nodes { looks, ..nodes }.advice(&list)
+    };
+    assert_in_order(
+        &advice(String::new()),
+        &["Copy the files of m3", "Start the master m3"],
+    );
+    let seen = advice(format!(
+        "redrill-files {} at=1000 aof-time=900 aof-bytes=9 end\n",
+        id(3)
+    ));
+    assert_has(&seen, "Start the master m3");
+    assert!(!seen.contains("Copy the files"), "{seen}");
+}

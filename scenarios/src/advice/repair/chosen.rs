@@ -153,6 +153,8 @@ impl<'a> Chosen<'a> {
             at_risk.extend(imported.unplaced().chain(imported.of_foreign_history()));
         }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
+        // An heir that has moved is found, and not started.
+        at_risk.retain(|node| !(is_heir(*node) && imported.is_displaced(*node)));
         let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
         let is_settled = shard.has_restarted && is_heir(shard.master);
         // An empty one may follow a wiped master, whose pings raise its offset.

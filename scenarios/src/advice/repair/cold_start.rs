@@ -36,6 +36,9 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     for shard in chosen.to_stop() {
         chores.extend(stop(imported, shard));
     }
+    let unsafe_heirs = chosen.heirs().filter(|copy| copy.may_have_other_file());
+    let names = imported.names(unsafe_heirs.map(|copy| copy.node));
+    chores.extend(Chore::of(Kind::SaveFiles, names));
     for appendonly in [None, Some(false), Some(true)] {
         let heirs = chosen
             .heirs()

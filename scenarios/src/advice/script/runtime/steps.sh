@@ -62,9 +62,16 @@ compare_keys() {
     END { printf "%.0f\n", sum }')
   [ "$removed" -lt "${2:-0}" ] || removed=$((removed - ${2:-0}))
   say "  $node has $keys keys. The table of copies had ${1:-no count for it}."
+  if [ $# = 0 ]; then
+    reply="It has started without keys. With appendonly yes, a node ignores its\
+ snapshot. Start no other node of its shard, and keep what you have saved. If\
+ the shard was empty, set ACCEPT_EMPTY=yes."
+    is_filled || [ "$removed" -gt 0 ]
+    return
+  fi
   reply="It has lost keys. Start no other node of its shard, and keep what you\
- have saved. The table of copies had ${1-}, and it has $keys."
-  [ $(((keys + removed) * 10)) -ge $((${1:-0} * 9)) ]
+ have saved. The table of copies had $1, and it has $keys."
+  [ $(((keys + removed) * 10)) -ge $(($1 * 9)) ]
 }
 pause() { ! within "$1" false; }
 # A patch makes the next upgrade of Helm fail, and an operator undoes it.

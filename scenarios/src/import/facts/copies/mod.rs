@@ -138,6 +138,16 @@ impl ShardCopy {
             || self.seen().is_some_and(|seen| seen.keys == Some(0))
     }
 
+    /// Only a look shows which file of a stopped node has its keys.
+    pub(crate) fn has_unseen_files(&self) -> bool {
+        !self.runs() && !self.is_loading && self.content == Content::NotSeen
+    }
+
+    /// A node loads one kind of file, and its next save overwrites the other. So not even its own start is safe.
+    pub(crate) fn may_have_other_file(&self) -> bool {
+        self.has_unseen_files() || self.seen().is_some_and(|seen| seen.has_other_file)
+    }
+
     /// With which value the node loads this copy, if the look has shown that.
     pub(crate) const fn needs_appendonly(&self) -> Option<bool> {
         match self.place {
@@ -190,7 +200,11 @@ impl Imported<'_> {
             Some(_) | None => 0,
         };
         Some(Count {
-            keys: copy.seen()?.keys?,
+            keys: if copy.is_empty() {
+                0
+            } else {
+                copy.seen()?.keys?
+            },
             removed,
         })
     }

@@ -24,7 +24,7 @@ pub(super) fn contains(own: &ShardCopy, other: &ShardCopy) -> Contains {
     } else {
         by_evidence(own, other)
     };
-    if answer == Contains::Proved && other.seen().is_some_and(|seen| seen.has_other_file) {
+    if answer == Contains::Proved && other.may_have_other_file() {
         Contains::Likely
     } else {
         answer

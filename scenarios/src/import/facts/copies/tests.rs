@@ -223,7 +223,7 @@ fn a_master_that_has_restarted_is_replaced_only_by_a_copy_that_was_seen_to_have_
     }
     let empty = || pair().restarted(0, "");
     empty().gives("look at r2a");
-    empty().keep("r2a").gives("keep [r2a], save [m2]");
+    empty().keep("r2a").gives("keep [r2a], save [m2 r2a]");
     empty()
         .look(R2A, &snapshot(200, 'a', 900))
         .gives("keep [r2a], save [m2]");
@@ -355,7 +355,7 @@ fn a_replica_that_has_migrated_here_has_no_copy() {
     );
     let migrated = pair().info(R2A, replica(300, 'c', 900, 100)).heard(M2, 900);
     migrated.gives("keep [r2a], save [m2]");
-    migrated.info(3, of_m3).gives("keep [m2], save []");
+    migrated.info(3, of_m3).gives("keep [m2], save [m2]");
 }
 
 #[test]
@@ -365,7 +365,7 @@ fn logs_show_a_final_snapshot_and_files_that_cannot_be_loaded() {
     saved.logged(Logged::StartedEmpty).gives("look at m2 r2a");
     pair()
         .logged(Logged::CannotLoad)
-        .gives("keep [r2a], save [m2]");
+        .gives("keep [r2a], save [m2 r2a]");
 }
 
 #[test]
@@ -398,7 +398,7 @@ fn a_line_that_is_cut_anywhere_is_refused_and_never_an_empty_folder() {
 
 #[test]
 fn keys_are_given_up_only_if_no_node_can_start() {
-    pair().gone("m2").gives("keep [r2a], save []");
+    pair().gone("m2").gives("keep [r2a], save [r2a]");
     pair()
         .gone("m2")
         .gone("10.0.0.5:6379")
@@ -409,7 +409,7 @@ fn keys_are_given_up_only_if_no_node_can_start() {
 fn the_operator_can_name_any_copy_and_must_save_the_others() {
     Evidence::default()
         .keep("r2b")
-        .gives("keep [r2b], save [m2 r2a]");
+        .gives("keep [r2b], save [m2 r2a r2b]");
 }
 
 #[test]

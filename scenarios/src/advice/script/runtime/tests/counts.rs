@@ -93,3 +93,14 @@ fn only_keys_that_were_removed_since_redrill_looked_excuse_a_low_count() {
         assert_eq!(output.status.success(), passes, "{output:?}");
     }
 }
+
+#[test]
+fn a_copy_that_was_never_counted_must_have_a_key() {
+    for (keyspace, passes) in [("", false), ("db0:keys=1", true), ("expired_keys:1", true)] {
+        let output = run(
+            &format!("echo role:master; echo {keyspace}"),
+            "compare_keys",
+        );
+        assert_eq!(output.status.success(), passes, "{output:?}");
+    }
+}
