@@ -612,3 +612,14 @@ fn the_only_copy_is_saved_before_its_start_unless_a_look_has_shown_its_file() {
     assert_has(&seen, "Start the master m3");
     assert!(!seen.contains("Copy the files"), "{seen}");
 }
+
+#[test]
+fn a_master_is_replaced_only_if_it_has_not_run_since_the_list() {
+    let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
+    let list = list.replace("master - 0 0 2", "master - 0 999000 2");
+    let mut nodes = Nodes::of_masters(&list);
+    nodes.answers.remove(&address(3));
+    nodes.keep.push(id(4));
+    let check = format!("not_heard_since {} 192.0.2.3:6379 999000", id(3));
+    assert_in_order(&nodes.script(&list), &[&check, "try CLUSTER FAILOVER"]);
+}

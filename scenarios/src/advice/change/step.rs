@@ -99,6 +99,11 @@ pub(crate) enum Fact {
     LostContact(String),
     /// The same, and no other node has answered at its address.
     SeesDown(String),
+    /// It has had no pong from the old id of this node after this Unix time.
+    NotHeardSince {
+        name: String,
+        at_ms: i64,
+    },
     Setting {
         name: &'static str,
         value: String,
@@ -235,6 +240,7 @@ impl Fact {
             | Self::Forgot(_)
             | Self::LostContact(_)
             | Self::SeesDown(_)
+            | Self::NotHeardSince { .. }
             | Self::HasKeys(_)
             | Self::HasKeysFor { .. }
             | Self::MayHaveKeys(_)
@@ -259,6 +265,7 @@ impl Fact {
         match self {
             Self::Knows(name) | Self::Follows(name) => Some(Word::Id(name.clone())),
             Self::SeesOwner { owner: name, .. }
+            | Self::NotHeardSince { name, .. }
             | Self::Forgot(name)
             | Self::LostContact(name)
             | Self::SeesDown(name) => Some(Word::old_id(name)),

@@ -179,6 +179,7 @@ impl<'a> Chosen<'a> {
         Some(Restore {
             master: find(shard.master)?,
             fate: self.fate(shard),
+            listed_ms: imported.known.listed_ms(),
             heir,
             stopped: stopped.filter_map(|copy| find(copy.node)).collect(),
             at_risk: at_risk.into_iter().filter_map(find).collect(),

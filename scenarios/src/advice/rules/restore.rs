@@ -30,6 +30,8 @@ pub(crate) struct Restores {
 pub(crate) struct Restore {
     pub(crate) master: usize,
     pub(crate) fate: Fate,
+    /// The Unix time of the lists, if they have one.
+    pub(crate) listed_ms: Option<i64>,
     /// `None` if no node of the shard can start.
     pub(crate) heir: Option<Heir>,
     /// The other nodes that do not run, and may start.
@@ -121,6 +123,7 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
         change.on(layout.name(*node), [Act::Wait(is_unchanged)]);
     }
     for restore in restores {
+        change.on_each(witness(layout), has_not_run(layout, restore).map(Act::Wait));
         change.on_each([layout.name(restore.master)], stop(layout, restore));
     }
     change.tasks.retain(|task| !task.acts.is_empty());
@@ -353,6 +356,17 @@ fn still_owns(layout: &Layout, master: usize) -> Option<Fact> {
     is_listed.then(|| Fact::SeesOwner {
         slot,
         owner: spec.name.clone(),
+    })
+}
+
+/// A master that runs for a while and ends again looks the same, but has writes that we have not compared.
+fn has_not_run(layout: &Layout, restore: &Restore) -> Option<Fact> {
+    let spec = &layout.nodes()[restore.master];
+    let is_replaced = restore.fate == Fate::Down && restore.successor().is_some();
+    let at_ms = restore.listed_ms?;
+    (is_replaced && spec.id.is_some()).then(|| Fact::NotHeardSince {
+        name: spec.name.clone(),
+        at_ms,
     })
 }
 

@@ -155,6 +155,9 @@ impl<'a> Lines<'a> {
             Fact::Forgot(name) => format!("forgot {}", old_id(name)?),
             Fact::LostContact(name) => format!("lost_contact {}", old_id(name)?),
             Fact::SeesDown(name) => format!("sees_down {}", old_id(name)?),
+            Fact::NotHeardSince { name, at_ms } => {
+                format!("not_heard_since {} {at_ms}", old_id(name)?)
+            }
             Fact::Setting { name, value } => format!("setting {name} {}", one_word(value)),
             Fact::AofIsOn => "has aof_enabled:1".to_owned(),
             Fact::AofIsWritten => "aof_is_written".to_owned(),

@@ -106,6 +106,7 @@ const fn is_local(fact: &Fact) -> bool {
             | Fact::CopiedBy(_)
             | Fact::KeysAreOn(_)
             | Fact::OwnerIsGone(_)
+            | Fact::NotHeardSince { .. }
     )
 }
 

@@ -65,9 +65,17 @@ pub(crate) fn is_long_silent(named: &NamedNode, known: &RealCluster) -> bool {
     is_overdue(named, known).unwrap_or_else(|| silent_ms(named, known) > Some(LONG_SILENCE_MS))
 }
 
+impl RealCluster {
+    /// The Unix time of the last pong in any list.
+    pub(crate) fn listed_ms(&self) -> Option<i64> {
+        let times = self.views.iter().map(|view| view.last_pong_ms);
+        times.max().filter(|ms| *ms > 0)
+    }
+}
+
 /// For how long a ping to it had no answer when the list was printed, at least.
 pub(crate) fn silent_ms(named: &NamedNode, known: &RealCluster) -> Option<u64> {
-    let printed_ms = known.views.iter().map(|view| view.last_pong_ms).max()?;
+    let printed_ms = known.listed_ms()?;
     let sent_ms = Some(named.node.ping_sent_ms).filter(|ms| *ms > 0)?;
     printed_ms.checked_sub(sent_ms)?.try_into().ok()
 }

@@ -92,6 +92,14 @@ sees_down() {
   lost_contact "$@" || return
   ! found noaddr || refute "Another node has the address of $2."
 }
+# A node that starts takes that moment for the last pong of all others.
+not_heard_since() {
+  table || return
+  printf '%s\n' "$reply" | awk -v id="^$1" -v ms="$3" '
+    $1 ~ id && $6 + 0 > ms + 0 { late = 1 } END { exit late }' ||
+    refute "$2 has run since redrill compared the copies, or $node has" \
+      'restarted. Look at the files again, and ask redrill again.'
+}
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
 # Sets $reply to the lines of the nodes that own a slot.
 owners_of() {

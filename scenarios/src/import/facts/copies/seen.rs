@@ -101,10 +101,7 @@ fn id_in_files(named: &NamedNode, known: &RealCluster) -> NodeId {
 impl Evidence<'_> {
     /// Files change as long as the master lives, so a look from that time says nothing.
     fn look(&self) -> Option<&Look> {
-        let views = self.imported.known.views.iter();
-        let now_ms = views
-            .filter_map(|view| u64::try_from(view.last_pong_ms).ok())
-            .max();
+        let now_ms = self.imported.known.listed_ms().map(i64::unsigned_abs);
         let recent_s = (now_ms.unwrap_or(0) / 1000).saturating_sub(RECENT_S);
         let alive_s = self
             .contact

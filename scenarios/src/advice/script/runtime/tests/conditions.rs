@@ -153,7 +153,13 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         slot: SLOT,
         owner: "master".to_owned(),
     };
+    let not_heard_since = |at_ms| Fact::NotHeardSince {
+        name: "master".to_owned(),
+        at_ms,
+    };
     vec![
+        case(not_heard_since(1 << 40), "alone", "replica"),
+        never_false(not_heard_since(1 << 50), "replica"),
         case(Fact::Answers, "master", "stale"),
         never_false(Fact::Runs, "stale"),
         never_false(Fact::HasLoaded, "stale"),
