@@ -623,3 +623,23 @@ fn a_master_is_replaced_only_if_it_has_not_run_since_the_list() {
     let check = format!("not_heard_since {} 192.0.2.3:6379 999000", id(3));
     assert_in_order(&nodes.script(&list), &[&check, "try CLUSTER FAILOVER"]);
 }
+
+#[test]
+fn a_replica_that_serves_no_stale_data_is_allowed_to_for_its_save() {
+    const SETTING: &str = "replica-serve-stale-data";
+    let list = masters("master,fail") + &line(4, "slave", Some(3), "");
+    let script = |value| {
+        let mut nodes = Nodes::of_masters(&list).with(4, &list, 9, &unlinked(8, 500));
+        nodes.answers.remove(&address(3));
+        for answers in nodes.answers.values_mut() {
+            answers.settings.set(SETTING, value).unwrap();
+        }
+        nodes.keep.push(id(3));
+        nodes.script(&list)
+    };
+    assert_in_order(
+        &script("no"),
+        &["stale-data yes", "6379 SAVE", "stale-data no"],
+    );
+    assert!(!script("yes").contains(SETTING));
+}

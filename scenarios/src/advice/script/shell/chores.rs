@@ -32,7 +32,11 @@ impl Shell<'_> {
             Kind::SaveMemory => {
                 let mut copies: Vec<String> = nodes.iter().map(|node| self.copy(*node)).collect();
                 copies.dedup();
-                [send("SAVE"), copies].concat()
+                nodes
+                    .iter()
+                    .flat_map(|node| self.save(*node))
+                    .chain(copies)
+                    .collect()
             }
             Kind::SaveFiles => vec![COPY.to_owned()],
             Kind::SetBack { setting, .. } => set(&setting.line()),
@@ -46,6 +50,21 @@ impl Shell<'_> {
             | Kind::NeverStart
             | Kind::MatchAppendonly(_) => Vec::new(),
         })
+    }
+
+    /// A replica that serves no stale data refuses `SAVE` too, while its master is down.
+    fn save(&self, node: usize) -> Vec<String> {
+        let save = self.typed(node, "SAVE");
+        if self.scenario.config_of(node).replica_serve_stale_data || !self.operations.has_config() {
+            return vec![save];
+        }
+        let set = |value| {
+            self.typed(
+                node,
+                &format!("{} SET replica-serve-stale-data {value}", self.config()),
+            )
+        };
+        vec![set("yes"), save, set("no")]
     }
 
     /// A command for a terminal that lacks the functions of our scripts.
