@@ -205,7 +205,8 @@ impl<'a> Chosen<'a> {
             },
             Some(master) if master.is_loading => Fate::Loading,
             _ if self.imported.is_displaced(shard.master) => Fate::Displaced {
-                by_lone_node: !known.lone.is_empty(),
+                by_lone_node: !known.lone.is_empty()
+                    || known.told.is_gone(nodes[shard.master].node.id),
             },
             _ if is_forgotten(&nodes[shard.master], nodes, known) => Fate::Forgotten,
             _ => Fate::Down,

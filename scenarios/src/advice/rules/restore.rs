@@ -57,6 +57,7 @@ pub(crate) enum Fate {
     Loading,
     /// Another node answers at its address.
     Displaced {
+        /// We have asked that node, or the operator says that the master has lost its files.
         by_lone_node: bool,
     },
     /// It has started with its files. If it is not the heir, the layout has it as down.
@@ -382,9 +383,10 @@ fn still_down(layout: &Layout, restore: &Restore) -> Option<Fact> {
 }
 
 /// The repair of one shard can bring the quorum back before the others have their heirs, and the stop of a master begins an
-/// election. In a single shard without a master, a rival would have won already.
+/// election. The running heir of a single shard is promoted as quickly as its rivals would be barred.
 fn rivals<'a>(layout: &'a Layout, restores: &[Restore]) -> Vec<&'a str> {
-    let is_moot = matches!(restores, [only] if stop(layout, only).is_none());
+    let is_moot = matches!(restores, [only] if stop(layout, only).is_none())
+        && started(restores).next().is_none();
     if is_moot || !layout.operations.has_config() {
         return Vec::new();
     }
