@@ -25,6 +25,15 @@ pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
     Some(change.with_precautions())
 }
 
+/// The later steps of a plan rely on the shards that the drill assumes for former masters.
+pub(crate) fn bring_back_to_assumed_shards(layout: &Layout) -> Option<Change> {
+    let mut change = bring_back(layout)?;
+    for node in layout.all(|node| layout.troubles[node].condition == Some(Condition::Down)) {
+        confirm_shard(layout, node, &mut change);
+    }
+    Some(change)
+}
+
 pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -> Option<Change> {
     let titles = [
         (down, "Start"),
@@ -71,7 +80,6 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
             change.on(layout.name(*layout.running().first()?), [meet(name)]);
         }
         for &node in down.iter().chain(moved).filter(is_meant) {
-            confirm_shard(layout, node, &mut change);
             change.on(
                 layout.name(node),
                 until_well(layout, node, moved.contains(&node)),
@@ -128,7 +136,7 @@ fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {
     acts
 }
 
-/// Later steps rely on the shard that the drill assumes for a former master, so they wait until the real node shows it.
+/// Waits until the real node shows that shard.
 fn confirm_shard(layout: &Layout, node: usize, change: &mut Change) {
     let Some(master) = layout.nodes()[node]
         .replica_of

@@ -179,7 +179,10 @@ impl<'a> Search<'a> {
             file: None,
             advice: it.advice(),
         }));
-        self.mend(Aim::Return, returns::bring_back(&self.layout));
+        self.mend(
+            Aim::Return,
+            returns::bring_back_to_assumed_shards(&self.layout),
+        );
         self.mend(Aim::Login, settings::masterauth(&self.layout));
         self.mend(Aim::Sync, as_it_is::reconnect(&self.layout));
         self.mend(Aim::Slots, as_it_is::close_slots(&self.layout));
