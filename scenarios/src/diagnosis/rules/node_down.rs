@@ -70,7 +70,7 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     let mut replicas = imported
         .nodes
         .iter()
-        .filter(|named| named.is_lost && !named.lacks_shard);
+        .filter(|named| named.condition == Some(Condition::Down) && !named.lacks_shard);
     let is_unchecked = replicas.any(|named| {
         let master = named.node.replica_of;
         master.is_some_and(|master| !imported.known.answers.contains_key(&master))
