@@ -483,3 +483,18 @@ fn a_replica_that_confirms_nothing_is_not_in_sync() {
     });
     only_first_says(&silent, &prompt, "r1 is not in sync");
 }
+
+#[test]
+fn only_the_master_can_rule_out_a_replica_that_all_nodes_have_forgotten() {
+    let text: String = list(&[])
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with(&id(4)))
+        .collect();
+    let with_infos = |infos| known(&text, "min-replicas-to-write 1", infos);
+    let counted = with_infos(&[(1, "min_slaves_good_slaves:0")]);
+    only_first_says(
+        &with_infos(&[]),
+        &counted,
+        "a replica runs that the list lacks",
+    );
+}

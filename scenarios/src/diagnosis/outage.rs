@@ -39,6 +39,7 @@ pub(crate) enum Unless {
     Gossip,
     Sync,
     Migration,
+    UnlistedReplica,
     ItPasses,
     NodesRun,
 }
@@ -53,6 +54,7 @@ impl Unless {
             Self::Gossip => "gossip brings a forgotten node back, which takes a minute",
             Self::Sync => "a replica gets in sync again",
             Self::Migration => "a spare replica migrates from another master",
+            Self::UnlistedReplica => "a replica runs that the list lacks",
             Self::ItPasses => "this lasts only a moment",
             Self::NodesRun => "its nodes do run",
         }

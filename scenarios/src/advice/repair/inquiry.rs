@@ -12,6 +12,7 @@ use crate::diagnosis::phrases::some_of;
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
+use crate::import::facts::replicas::lacks_replicas;
 use crate::import::read::look;
 
 const BY_HAND: &str = "Choose the copy to keep, and ask `redrill incident` again with --keep NODE. Its repair saves the others";
@@ -258,23 +259,12 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &Kept) -> Option<Vec<NextSt
     Some(steps)
 }
 
-/// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
-fn lacks_replicas(imported: &Imported<'_>, master: usize) -> bool {
-    let state = &imported.state;
-    let replicas = |master: usize| state.replicas_of(master).count();
-    let richer = state
-        .owners()
-        .filter(|other| replicas(*other) > replicas(master))
-        .count();
-    richer > 0 && richer >= state.owners().count() / 2
-}
-
 /// A master that has lost only its `nodes.conf` is in no list either.
 fn of_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
     let lost = imported.state.lost_owners();
-    let masters = imported.names(
-        lost.filter(|master| lacks_replicas(imported, *master) || imported.is_displaced(*master)),
-    );
+    let masters = imported.names(lost.filter(|master| {
+        lacks_replicas(&imported.state, *master) || imported.is_displaced(*master)
+    }));
     (!masters.is_empty() && imported.known.given.is_empty()).then(|| NextStep {
         when: Some(sentence!(
             "a node with keys of {} runs that is not in the table",
@@ -290,7 +280,7 @@ fn save_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
     let is_suspect = shards.any(|shard| {
         shard.has_no_key()
             && shard.master < imported.nodes.len()
-            && lacks_replicas(imported, shard.master)
+            && lacks_replicas(&imported.state, shard.master)
     });
     is_suspect.then(|| NextStep::new(
         "Other shards have more replicas, so the cluster may have forgotten one. Copy the files of each stopped node that is not in the table to a safe place",

@@ -15,6 +15,7 @@ use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{problem, some_of};
 use crate::diagnosis::replies::Replies;
 use crate::drill::Condition;
+use crate::import::facts::replicas::lacks_replicas;
 use crate::import::read::answers::NodeAnswers;
 
 const WAY_OUT: &str = "Get the replicas in sync. Until then, a lower min-replicas-to-write lets writes through, with fewer copies";
@@ -105,11 +106,13 @@ fn exception(state: &State, master: usize) -> Option<Unless> {
     };
     let settings = &state.members[master].settings;
     let may_do = |replicas| settings.are_too_few(replicas) != Ok(true);
-    match running(master) {
+    let by_listed = match running(master) {
         0 => (may_do(1) && state.owners().any(|other| running(other) > 1))
             .then_some(Unless::Migration),
         own => may_do(own).then_some(Unless::Sync),
-    }
+    };
+    let is_uncounted = state.members[master].seen.good_replicas.is_none();
+    by_listed.or((is_uncounted && lacks_replicas(state, master)).then_some(Unless::UnlistedReplica))
 }
 
 /// For an outage without a tried repair.

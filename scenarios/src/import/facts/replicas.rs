@@ -1,6 +1,7 @@
 //! Whether a replica has the data of its master. A list of nodes does not show it.
 
 use redrill_node::SavedNode;
+use redrill_sim::judge::cluster_state::State;
 
 use super::logged::Logged;
 use super::real_cluster::RealCluster;
@@ -84,4 +85,14 @@ fn lacks_masterauth<'a>(setting: impl Fn(&'static str) -> Fact<'a>) -> bool {
         .value()
         .is_some_and(|password| !password.is_empty())
         && setting("masterauth").value() == Some("")
+}
+
+/// A replica that all nodes have forgotten still follows its master. Its only sign is that other shards have more replicas.
+pub(crate) fn lacks_replicas(state: &State, master: usize) -> bool {
+    let replicas = |master: usize| state.replicas_of(master).count();
+    let richer = state
+        .owners()
+        .filter(|other| replicas(*other) > replicas(master))
+        .count();
+    richer > 0 && richer >= state.owners().count() / 2
 }
