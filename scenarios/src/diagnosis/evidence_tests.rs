@@ -63,6 +63,12 @@ fn without_m1(flag: &str) -> String {
     })
 }
 
+fn without_r1() -> String {
+    let text = list(&[]);
+    let lines = text.split_inclusive('\n');
+    lines.filter(|line| !line.starts_with(&id(4))).collect()
+}
+
 #[test]
 fn a_replica_without_a_link_stops_writes_unless_the_lag_is_0() {
     let with_lag = |lag| {
@@ -176,6 +182,19 @@ fn a_healthy_cluster_says_what_was_checked_and_what_was_not() {
     only_first_says(&one_list, &all, "Not checked");
     only_first_says(&all, &one_list, "none shows a reason to refuse writes");
     only_first_says(&all, &one_list, "each has a replica that can take over");
+    let with_list_of_m2 = |own: &str| {
+        let lists = [
+            seen_by(&list(&[]), 1),
+            seen_by(own, 2),
+            seen_by(&list(&[]), 4),
+        ];
+        known(&lists.concat(), "", &infos)
+    };
+    only_first_says(
+        &with_list_of_m2(&list(&[])),
+        &with_list_of_m2(&without_r1()),
+        "each has a replica that can take over",
+    );
 }
 
 #[test]
@@ -486,10 +505,7 @@ fn a_replica_that_confirms_nothing_is_not_in_sync() {
 
 #[test]
 fn only_the_master_can_rule_out_a_replica_that_all_nodes_have_forgotten() {
-    let text: String = list(&[])
-        .split_inclusive('\n')
-        .filter(|line| !line.starts_with(&id(4)))
-        .collect();
+    let text = without_r1();
     let with_infos = |infos| known(&text, "min-replicas-to-write 1", infos);
     let counted = with_infos(&[(1, "min_slaves_good_slaves:0")]);
     only_first_says(

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
 use redrill_sim::judge::cluster_state::{Missing, Obstacle, Quorum};
 
+use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::Imported;
 
 /// What the state says about a cluster that is not known to be down.
@@ -26,7 +27,10 @@ pub struct Checked {
 pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
     let state = &imported.state;
     let owners = || state.owners();
-    let has_heirs = owners().all(|master| state.is_protected(master));
+    // A master gives no vote to a replica that it has forgotten.
+    let mut disagreements = imported.disagreements.iter();
+    let are_all_known = disagreements.all(|found| found.mistake != Mistake::Unknown);
+    let has_heirs = are_all_known && owners().all(|master| state.is_protected(master));
     let facts = [
         (
             state.quorum().is_ok_and(Quorum::is_met),
