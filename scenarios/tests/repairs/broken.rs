@@ -58,6 +58,26 @@ pub(crate) fn with_broken<T>(
     })
 }
 
+impl Case {
+    /// A node that the drill is about to start can start. Otherwise the operator would tell redrill a lie.
+    pub(crate) fn with_returning_nodes(&self) -> Self {
+        let returning = with_broken(self, |cluster, _| {
+            let mut nodes: Vec<usize> = cluster.nodes().collect();
+            nodes.retain(|node| cluster.address(*node).is_none() && !self.at.can_start[*node]);
+            if !nodes.is_empty() {
+                cluster.sleep(self.at.patience_ms);
+            }
+            nodes.retain(|node| cluster.address(*node).is_some());
+            nodes
+        });
+        let mut case = self.clone();
+        for node in returning.into_iter().flatten() {
+            case.at.can_start[node] = true;
+        }
+        case
+    }
+}
+
 impl Past {
     pub(crate) fn repeat<T>(&self, case: &Case, work: impl FnOnce(&mut Cluster<'_>) -> T) -> T {
         let result = steer(&case.scenario, case.at.seed, |cluster| {

@@ -12,6 +12,7 @@ pub(crate) const DURATION: &str = "3h";
 /// To each shard.
 const WRITES_PER_S: f64 = 5.0;
 
+#[derive(Clone)]
 pub(crate) struct Case {
     pub(crate) drill: String,
     pub(crate) scenario: Scenario,
@@ -19,7 +20,7 @@ pub(crate) struct Case {
 }
 
 /// What a drill does not say.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) struct Circumstances {
     pub(crate) seed: u64,
