@@ -22,10 +22,11 @@ enum Work {
     Start,
     ShutDown,
     Kill,
+    TurnOnAppendonly,
 }
 
 /// The words before and after the nodes of each kind of work.
-const PHRASES: [(&str, &str, Work); 7] = [
+const PHRASES: [(&str, &str, Work); 8] = [
     ("Keep ", " stopped", Work::Hold),
     ("Save the data of ", ", which", Work::Save),
     ("opy the files of ", " to a safe place", Work::Save),
@@ -37,6 +38,11 @@ const PHRASES: [(&str, &str, Work); 7] = [
     ),
     ("Kill ", " (kill -9)", Work::Kill),
     ("at the old address of ", " until", Work::Kill),
+    (
+        "If the next start of ",
+        " has appendonly yes",
+        Work::TurnOnAppendonly,
+    ),
 ];
 
 pub(crate) struct Hands<'a> {
@@ -138,6 +144,12 @@ impl<'a> Hands<'a> {
                 }
                 cluster.end(node, CrashKind::Kill);
                 cluster.hold(node);
+            }
+            Work::TurnOnAppendonly => {
+                if cluster.scenario.config_of(node).appendonly {
+                    cluster.sleep(BOOT_MS);
+                    let _ = cluster.ask(node, "CONFIG SET appendonly yes");
+                }
             }
             Work::Kill => {
                 cluster.end(node, CrashKind::Kill);

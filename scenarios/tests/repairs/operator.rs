@@ -138,7 +138,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         }
         let unlisted = self.unlisted_replicas(answer);
         if answer.asks_for_unlisted && !unlisted.is_empty() {
-            self.added.addresses = unlisted;
+            self.add_addresses(&unlisted);
             self.look(answer);
             return false;
         }
@@ -146,10 +146,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         let has_moved = answer.step_with("run at new addresses").is_some()
             && answer.takes_running_for_stopped(self.cluster, can_start);
         if has_moved && self.added.addresses.is_empty() {
-            let members = self.cluster.members().into_iter();
-            self.added.addresses = members
-                .filter_map(|node| Some(self.cluster.address(node)?.to_string()))
-                .collect();
+            self.add_addresses(&self.cluster.members());
             return false;
         }
         let forgotten = answer.forgotten_masters(self.cluster, can_start);
@@ -158,10 +155,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         {
             self.hands
                 .start_forgotten(self.cluster, answer, &forgotten, step);
-            let addresses = forgotten
-                .iter()
-                .filter_map(|node| self.cluster.address(*node));
-            self.added.addresses = addresses.map(|address| address.to_string()).collect();
+            self.add_addresses(&forgotten);
             return false;
         }
         if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
@@ -176,12 +170,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             .step_with("Ask redrill again, with the address of")
             .is_some()
         {
-            let started = forgotten
-                .iter()
-                .filter_map(|node| self.cluster.address(*node));
-            self.added
-                .addresses
-                .extend(started.map(|address| address.to_string()));
+            self.add_addresses(&forgotten);
         }
         let is_up = !answer.asks_again && self.cluster.comes_up(self.case.at.patience_ms);
         // Each script ends with the request to check the result. That can show more only if a replica waits.
@@ -190,15 +179,19 @@ impl<'a, 'c> Operator<'a, 'c> {
                 || self.hidden_by_restarts().is_subset(&self.hands.saved))
     }
 
-    /// Their addresses.
-    fn unlisted_replicas(&self, answer: &Answer) -> Vec<String> {
+    fn add_addresses(&mut self, nodes: &[usize]) {
+        let addresses = nodes.iter().filter_map(|node| self.cluster.address(*node));
+        self.added
+            .addresses
+            .extend(addresses.map(|address| address.to_string()));
+    }
+
+    fn unlisted_replicas(&self, answer: &Answer) -> Vec<usize> {
         let cluster = &*self.cluster;
         let unlisted = cluster.members().into_iter().filter(|node| {
             cluster.state_of(*node).unwrap().replica_of.is_some() && !answer.lists(*node, cluster)
         });
-        unlisted
-            .filter_map(|node| Some(cluster.address(node)?.to_string()))
-            .collect()
+        unlisted.collect()
     }
 
     /// Also finds out which nodes of the table cannot start as themselves.
