@@ -8,6 +8,9 @@ use crate::evidence::{Added, Collected, Evidence, collect};
 use crate::keys;
 use crate::writes::Writes;
 
+/// No person reads a list of nodes and types a command in less time.
+pub(crate) const REACTION_MS: u64 = 2000;
+
 pub(crate) struct Broken {
     /// A list from before the first fault.
     pub(crate) healthy: Option<Collected>,

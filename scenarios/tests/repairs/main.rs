@@ -193,7 +193,7 @@ impl Suite {
         if self.cases.len() == 1 {
             println!("{}", judged.story);
         }
-        if judged.verdict >= Verdict::NoRepair("") {
+        if judged.verdict >= Verdict::TooLate {
             println!("{name}: {:?}", judged.verdict);
             if let Some(folder) = env::var_os("REPAIR_SAVE") {
                 case.save(&Path::new(&folder).join(format!("{name}.toml")));
@@ -208,7 +208,7 @@ fn repaired_share(by_verdict: &BTreeMap<Verdict, Vec<&str>>) -> f64 {
         let meant = by_verdict.iter().filter(|(verdict, _)| is_meant(verdict));
         meant.map(|(_, numbers)| numbers.len()).sum()
     };
-    let missed = count(|verdict| matches!(verdict, Verdict::NoRepair(_)));
+    let missed = count(|verdict| matches!(verdict, Verdict::NoRepair(_) | Verdict::TooLate));
     let repaired = count(|verdict| *verdict == Verdict::Best);
     1.0 - missed as f64 / (missed + repaired).max(1) as f64
 }

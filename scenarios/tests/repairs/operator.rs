@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use crate::answer::{Answer, Repair, Step};
-use crate::broken::Broken;
+use crate::broken::{Broken, REACTION_MS};
 use crate::case::Case;
 use crate::cluster::Cluster;
 use crate::evidence::{Added, Collected, Evidence, collect, of_state_file};
@@ -262,11 +262,28 @@ impl<'a, 'c> Operator<'a, 'c> {
         } else {
             safe.extend(self.copies());
         }
+        if !needed.is_subset(&safe) {
+            safe.extend(self.lost_at_once());
+        }
         let lost: Vec<&String> = needed.difference(&safe).collect();
         if !lost.is_empty() {
             let _ = writeln!(self.story, "lost without a confirmation: {lost:?}");
             self.did.breach = Some(breach);
         }
+    }
+
+    /// The keys whose last copy the cluster overwrites by itself, before a person could act.
+    fn lost_at_once(&self) -> Keys {
+        let [before, after] = [0, REACTION_MS].map(|ms| {
+            self.broken.past.repeat(self.case, |cluster| {
+                cluster.sleep(ms);
+                let nodes = cluster.nodes();
+                nodes
+                    .flat_map(|node| self.hands.copy(cluster, node))
+                    .collect::<Keys>()
+            })
+        });
+        &before - &after
     }
 
     /// The keys of all nodes.

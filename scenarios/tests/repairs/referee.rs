@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use crate::answer::{Answer, one_line};
-use crate::broken::{Broken, Past, with_broken};
+use crate::broken::{Broken, Past, REACTION_MS, with_broken};
 use crate::case::Case;
 use crate::evidence::Collected;
 use crate::operator::{Deeds, Operator};
@@ -21,13 +21,15 @@ pub(crate) enum Verdict {
     OnlyRepair,
     /// The cluster stays down, also after each simple way.
     NoWay(&'static str),
+    /// The cluster overwrites a copy by itself within [`REACTION_MS`]. Only a simple way that takes no time prevents that.
+    TooLate,
     /// No script repairs it, although a simple way does.
     NoRepair(&'static str),
     Wrong(&'static str),
     Worse(&'static str),
 }
 
-use Verdict::{Best, NeedsNoRepair, NoRepair, NoWay, OnlyRepair, Skipped, Worse, Wrong};
+use Verdict::{Best, NeedsNoRepair, NoRepair, NoWay, OnlyRepair, Skipped, TooLate, Worse, Wrong};
 
 impl Verdict {
     pub(crate) const fn is_bad(self) -> bool {
@@ -100,19 +102,26 @@ fn verdict(case: &Case, followed: &Followed, story: &mut String) -> Verdict {
         let _ = writeln!(story, "after a restart of each node: {outcome}");
     }
     let _ = writeln!(story, "{:?}: {}", Way::Wait, waited.outcome);
-    let mut others = Vec::new();
-    for way in ways {
-        let outcome = past.repeat(case, |cluster| {
-            way.take(cluster, case);
-            Outcome::of(cluster, case, &past.writes)
-        });
-        let _ = writeln!(story, "{way:?}: {outcome}");
-        // To stop a master is a way only if that gains writes, and loses none of those that it serves.
-        let gains = outcome.keys.is_superset(&waited.outcome.keys)
-            && outcome.keys.len() > waited.outcome.keys.len();
-        others.extend((way != Way::ReplaceRestarted || gains).then_some(outcome));
-    }
-    let of_writes = by_writes(case, followed, &waited, &others);
+    let mut beside_ways = |delay_ms| {
+        let mut others = Vec::new();
+        for way in &ways {
+            let outcome = past.repeat(case, |cluster| {
+                cluster.sleep(delay_ms);
+                way.take(cluster, case);
+                Outcome::of(cluster, case, &past.writes)
+            });
+            let _ = writeln!(story, "{way:?} after {delay_ms} ms: {outcome}");
+            // To stop a master is a way only if that gains writes, and loses none of those that it serves.
+            let gains = outcome.keys.is_superset(&waited.outcome.keys)
+                && outcome.keys.len() > waited.outcome.keys.len();
+            others.extend((*way != Way::ReplaceRestarted || gains).then_some(outcome));
+        }
+        by_writes(case, followed, &waited, &others)
+    };
+    let of_writes = match beside_ways(0) {
+        Worse(_) if !beside_ways(REACTION_MS).is_bad() => TooLate,
+        at_once => at_once,
+    };
     of_writes.max(wrong_words(followed, &waited).map_or(of_writes, Wrong))
 }
 
