@@ -36,6 +36,15 @@ impl LastContact {
         Self::in_views(node, known, others)
     }
 
+    /// By the nodes of other shards. The replicas of one master are often frozen or loading together.
+    pub(super) fn from_outside(master: NodeId, known: &RealCluster) -> Option<Self> {
+        let others = known.views.iter().filter(|view| {
+            let own = view.observer().and_then(|id| view.line(id));
+            own.is_none_or(|own| own.replica_of != Some(master))
+        });
+        Self::in_views(master, known, others)
+    }
+
     fn in_views<'a>(
         node: NodeId,
         known: &RealCluster,

@@ -165,7 +165,10 @@ impl Evidence<'_> {
     fn reaches_last_heard(&self, answers: &NodeAnswers) -> Option<bool> {
         let heard = Heard::of(self.master, self.imported.known)?;
         let has_offset = position(answers)?.offset >= heard.offset;
-        Some(has_offset && self.contact?.has_ended_link(link_end_ms(answers)?))
+        // There is none if the master runs.
+        self.contact?;
+        let contact = LastContact::from_outside(self.master, self.imported.known)?;
+        Some(has_offset && contact.has_ended_link(link_end_ms(answers)?))
     }
 
     fn is_of_other_shard(&self, own: &Position) -> bool {
