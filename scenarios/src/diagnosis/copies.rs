@@ -63,7 +63,7 @@ fn remark(copy: &ShardCopy) -> Option<&'static str> {
     Some(match &copy.content {
         Content::NotSeen if copy.is_loading => "not seen, is loading",
         Content::NotSeen => "not seen",
-        Content::OfOtherShard => "data of another shard",
+        Content::OfOtherShard { .. } => "data of another shard",
         Content::Gone => "gone, as you say",
         Content::Damaged => "damaged, cannot be loaded",
         Content::Seen(seen) if seen.is_unreadable => "look.sh cannot read it",

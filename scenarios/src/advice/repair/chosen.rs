@@ -188,7 +188,7 @@ impl<'a> Chosen<'a> {
                 .filter_map(|copy| find(copy.node))
                 .collect(),
             empty: others()
-                .filter(|copy| copy.is_empty())
+                .filter(|copy| copy.seen().is_some() && copy.is_empty())
                 .filter_map(|copy| find(copy.node))
                 .collect(),
             contained: contained.collect(),

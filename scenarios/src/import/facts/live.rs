@@ -144,6 +144,7 @@ impl RealCluster {
             .collect();
         self.count_keys(&contacts, running);
         self.count_stranded_keys(running);
+        self.find_migrated(running);
         self.add_lone_contacts(&contacts);
         self.asked_at(asked)
     }
@@ -247,6 +248,36 @@ impl RealCluster {
                     .map(|(slot, _)| (slot, *id)),
             );
         }
+    }
+
+    /// A replica keeps the keys of its former master until its first sync. `INFO` does not say whose keys it counts.
+    fn find_migrated(&mut self, running: &mut dyn RunningNodes) {
+        let mut has_migrated = |id: NodeId, address: &str| {
+            let view = self.view_of(id)?;
+            let master = view.line(view.line(id)?.replica_of?)?;
+            if self.has_view_of(master.id)
+                || master.slots.is_empty()
+                || self.answers.get(&id)?.loaded_keys()? == 0
+            {
+                return Some(false);
+            }
+            let (own, others): (Vec<Slot>, Vec<Slot>) =
+                (0..SLOT_COUNT as Slot).partition(|slot| master.slots.contains(*slot));
+            let mut has_keys = |slots| {
+                Some(
+                    running
+                        .count_keys(address, slots)?
+                        .iter()
+                        .any(|keys| *keys > 0),
+                )
+            };
+            Some(!has_keys(&own)? && has_keys(&others)?)
+        };
+        let found = self
+            .answered_at
+            .iter()
+            .filter(|(id, address)| has_migrated(**id, address) == Some(true));
+        self.migrated = found.map(|(id, _)| *id).collect();
     }
 
     /// Slots without an owner may have keys on any node.

@@ -46,6 +46,8 @@ pub struct RealCluster {
     pub(crate) unowned_keys: Option<KeyCounts>,
     /// The slots in which this node has imported keys, and to which their owner sends no client.
     pub(crate) stranded: Vec<(Slot, NodeId)>,
+    /// The replicas of silent masters that have keys, but only in the slots of other shards.
+    pub(crate) migrated: Vec<NodeId>,
     /// The zones that the list of nodes names.
     zones: BTreeMap<NodeId, String>,
     /// The addresses of nodes that are missing in the list.
@@ -139,6 +141,7 @@ impl RealCluster {
             cluster_info: cluster_info::ClusterInfo::default(),
             unowned_keys: None,
             stranded: Vec::new(),
+            migrated: Vec::new(),
             zones: BTreeMap::new(),
             unreached: Vec::new(),
             asked: None,

@@ -74,7 +74,10 @@ pub(crate) enum Content {
     NotSeen,
     Seen(Seen),
     /// The replica has migrated here, and still has the keys of its former master.
-    OfOtherShard,
+    OfOtherShard {
+        /// Whether a running master continues their history. Otherwise this may be their last copy.
+        is_served: bool,
+    },
     /// The operator says that the node cannot start, and that its files are saved or gone.
     Gone,
     /// The node cannot start with its files, but these may have keys.
@@ -134,7 +137,7 @@ impl ShardCopy {
 
     /// Whether it is known to have no key of its shard.
     pub(crate) fn is_empty(&self) -> bool {
-        self.content == Content::OfOtherShard
+        matches!(self.content, Content::OfOtherShard { .. })
             || self.seen().is_some_and(|seen| seen.keys == Some(0))
     }
 
@@ -229,9 +232,8 @@ impl Imported<'_> {
             let own = self.known.answers.get(&named.node.id)?;
             let master = self.known.answers.get(&named.node.replica_of?)?;
             let id = own.field("master_replid")?;
-            let is_known = ["master_replid", "master_replid2"]
-                .iter()
-                .any(|name| master.field(name) == Some(id));
+            let is_known =
+                master.field("master_replid")? == id || master.field("master_replid2") == Some(id);
             Some(!is_known && own.loaded_keys()? > 0)
         };
         (0..self.nodes.len()).filter(move |node| is_foreign(&self.nodes[*node]) == Some(true))

@@ -3,7 +3,7 @@
 //! There are two proofs: the same replication history with at least the same offset, and a running node that has finished
 //! loading and has no key. All else is left to `hints`.
 
-use super::{Holder, Seen, ShardCopy, hints};
+use super::{Content, Holder, Seen, ShardCopy, hints};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Contains {
@@ -24,7 +24,9 @@ pub(super) fn contains(own: &ShardCopy, other: &ShardCopy) -> Contains {
     } else {
         by_evidence(own, other)
     };
-    if answer == Contains::Proved && other.may_have_other_file() {
+    let may_have_more =
+        other.may_have_other_file() || other.content == Content::OfOtherShard { is_served: false };
+    if answer == Contains::Proved && may_have_more {
         Contains::Likely
     } else {
         answer

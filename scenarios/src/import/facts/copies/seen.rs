@@ -120,7 +120,9 @@ impl Evidence<'_> {
             .as_ref()
             .is_some_and(|own| self.is_of_other_shard(own))
         {
-            Content::OfOtherShard
+            Content::OfOtherShard { is_served: true }
+        } else if self.imported.known.migrated.contains(&self.id) {
+            Content::OfOtherShard { is_served: false }
         } else if seen.keys.is_none() && seen.position.is_none() {
             Content::NotSeen
         } else {
