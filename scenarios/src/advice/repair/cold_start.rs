@@ -3,7 +3,9 @@
 //! A script checks each step with a node that runs. So the operator starts the nodes with the best copies first. That
 //! overwrites nothing while all others are held, and the next answer has the rest.
 
+use indexmap::IndexSet;
 use redrill_reports::diagnostics::NextStep;
+use tiny_sort::stable::sort_by_key;
 
 use super::chosen::{self, Chosen};
 use crate::advice::change::chore::{Chore, Kind};
@@ -39,7 +41,12 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     let unsafe_heirs = chosen.heirs().filter(|copy| copy.may_have_other_file());
     let names = imported.names(unsafe_heirs.map(|copy| copy.node));
     chores.extend(Chore::of(Kind::SaveFiles, names));
-    for appendonly in [None, Some(false), Some(true)] {
+    let mut in_turn: Vec<_> = chosen.heirs().collect();
+    sort_by_key(&mut in_turn, |copy| {
+        Appendonly::turn(chosen::appendonly(imported, copy))
+    });
+    let values: IndexSet<_> = in_turn.iter().map(|copy| copy.needs_appendonly()).collect();
+    for appendonly in values {
         let heirs = chosen
             .heirs()
             .filter(|copy| copy.needs_appendonly() == appendonly);

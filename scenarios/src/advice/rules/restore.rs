@@ -4,6 +4,7 @@
 //! overwrite a copy.
 
 use redrill_reports::diagnostics::{Sentence, sentence};
+use tiny_sort::stable::sort_by_key;
 
 use super::promotions::rejoin;
 use super::returns::start_and_meet;
@@ -94,6 +95,15 @@ pub(crate) enum Appendonly {
 }
 
 impl Appendonly {
+    /// An ordinary start can bring up all nodes of a host. So those come first that would then load the wrong file.
+    pub(crate) const fn turn(own: Option<Self>) -> u8 {
+        match own {
+            Some(Self::MustBeOn | Self::Check(false)) => 0,
+            Some(Self::Check(true)) => 1,
+            None => 2,
+        }
+    }
+
     /// The work if no script does it.
     pub(crate) const fn by_hand(self) -> Kind {
         Kind::MatchAppendonly(matches!(self, Self::Check(true)))
@@ -115,8 +125,9 @@ fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work
 
 /// The steps before any promotion. Its title leaves out the stops and starts.
 pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
-    let (moved, down): (Vec<_>, Vec<_>) =
+    let (moved, mut down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
+    sort_by_key(&mut down, |(_, heir, _)| Appendonly::turn(heir.appendonly));
     let mut change = Change::default();
     change.on_each(rivals(layout, restores), [bar("yes")]);
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
