@@ -12,7 +12,7 @@ use super::step::{Fact, Step};
 use super::{Act, Change, Task, Work};
 
 /// People skip a longer list.
-const MOST_CAUTIONS: usize = 2;
+pub(crate) const MOST_CAUTIONS: usize = 2;
 
 /// The place before all tasks.
 const BEGINNING: usize = 0;

@@ -6,6 +6,7 @@ use redrill_reports::advice::Instructions;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::change::stakes::MOST_CAUTIONS;
 use crate::advice::change::{Act, Change, Work};
 use crate::advice::script::shell::Shell;
 
@@ -76,10 +77,13 @@ impl Repair {
 
     /// As one step. Its script says the rest. `file` is where that is, if it was written.
     pub(super) fn step(&self, file: Option<&Path>) -> NextStep {
-        NextStep {
-            when: self.when.clone(),
-            ..self.advice.next_step(file)
+        let mut step = self.advice.next_step(file);
+        step.when.clone_from(&self.when);
+        // The script has a step for each precaution, and none for the other cautions.
+        if step.cautions.len() > MOST_CAUTIONS {
+            step.cautions.clone_from(&self.own.cautions);
         }
+        step
     }
 
     /// A repair with a condition stays one step, because each of the others would need that condition too.
