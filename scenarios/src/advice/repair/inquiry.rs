@@ -34,6 +34,17 @@ pub struct Inquiry {
     lacks_evidence: bool,
 }
 
+/// The evidence to get next.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Missing {
+    /// We have only lists.
+    Questions,
+    EndOfSync,
+    Look,
+    /// Of nodes that run, although we have asked them.
+    Answers,
+}
+
 #[derive(Default)]
 struct Open {
     not_to_start: Vec<usize>,
@@ -129,7 +140,7 @@ impl Open {
 
     fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
         let held = imported.names(self.not_to_start.iter().copied());
-        let kinds: &[Kind] = if self.waits_for_silent(imported) {
+        let kinds: &[Kind] = if self.missing(imported) == Some(Missing::Answers) {
             &[Kind::Hold, Kind::SaveFiles]
         } else {
             &[Kind::Hold]
@@ -145,40 +156,37 @@ impl Open {
         kill.chain(Chore::steps(kinds, &held, imported)).collect()
     }
 
-    /// Whether only the answers of nodes that run are missing, although we have asked them.
-    fn waits_for_silent(&self, imported: &Imported<'_>) -> bool {
-        !self.silent.is_empty()
-            && !self.asks_nodes(imported)
-            && self.syncing.is_empty()
-            && self.files.is_empty()
-    }
-
     /// What the running nodes say often makes a look at files needless.
-    fn asks_nodes(&self, imported: &Imported<'_>) -> bool {
-        !self.silent.is_empty() && imported.known.asked.is_none()
+    fn missing(&self, imported: &Imported<'_>) -> Option<Missing> {
+        let has_silent = !self.silent.is_empty();
+        if has_silent && imported.known.asked.is_none() {
+            Some(Missing::Questions)
+        } else if !self.syncing.is_empty() {
+            Some(Missing::EndOfSync)
+        } else if !self.files.is_empty() {
+            Some(Missing::Look)
+        } else {
+            has_silent.then_some(Missing::Answers)
+        }
     }
 
-    fn first_step(&self, imported: &Imported<'_>) -> Option<NextStep> {
+    fn step_for(&self, missing: Missing, imported: &Imported<'_>) -> NextStep {
         let names = |nodes: &[usize]| Sentence::nodes(imported.names(nodes.iter().copied()));
-        Some(if self.asks_nodes(imported) {
-            let action = "Let redrill ask all nodes, to see which copy is the newest";
-            imported.known.ask_all(action)
-        } else if !self.syncing.is_empty() {
-            NextStep::new(sentence!(
+        match missing {
+            Missing::Questions => imported
+                .known
+                .ask_all("Let redrill ask all nodes, to see which copy is the newest"),
+            Missing::EndOfSync => NextStep::new(sentence!(
                 "Wait until the data of the last full sync are loaded on {}, and ask again",
                 names(&self.syncing)
-            ))
-        } else if !self.files.is_empty() {
-            look_at(&names(&self.files))
-        } else if !self.silent.is_empty() {
-            NextStep::new(sentence!(
+            )),
+            Missing::Look => look_at(&names(&self.files)),
+            Missing::Answers => NextStep::new(sentence!(
                 "Get an answer to INFO from {}, and ask again. A stopped process needs kill -CONT. It may then take over, \
                  whatever its data are",
                 names(&self.silent)
-            ))
-        } else {
-            return None;
-        })
+            )),
+        }
     }
 }
 
@@ -290,12 +298,9 @@ fn save_unlisted(imported: &Imported<'_>) -> Option<NextStep> {
 impl Inquiry {
     pub(super) fn of(imported: &Imported<'_>) -> Self {
         let mut open = Open::of(imported);
-        if !open.syncing.is_empty() {
-            open.files.clear();
-        }
-        let asks_nodes = open.asks_nodes(imported);
-        let mut steps: Vec<NextStep> = open.first_step(imported).into_iter().collect();
-        let lacks_evidence = !steps.is_empty();
+        let missing = open.missing(imported);
+        let mut steps = Vec::new();
+        steps.extend(missing.map(|missing| open.step_for(missing, imported)));
         steps.extend(open.by_hand.clone());
         let first = if steps.is_empty() {
             save_unlisted(imported)
@@ -305,7 +310,7 @@ impl Inquiry {
         } else {
             open.precautions(imported)
         };
-        if asks_nodes {
+        if missing != Some(Missing::Look) {
             open.files.clear();
         }
         Self {
@@ -314,11 +319,11 @@ impl Inquiry {
                 .into_iter()
                 .map(str::to_owned)
                 .collect(),
-            asks_nodes,
+            asks_nodes: missing == Some(Missing::Questions),
             first,
             steps,
             of_unlisted: of_unlisted(imported),
-            lacks_evidence,
+            lacks_evidence: missing.is_some(),
         }
     }
 
