@@ -202,6 +202,18 @@ impl Answer {
         nodes.any(|node| cluster.address(node).is_some())
     }
 
+    /// The nodes that it wants stopped if they are wiped, and that are.
+    pub(crate) fn wiped_to_stop(&self, cluster: &Cluster<'_>) -> Vec<usize> {
+        let step = self.step_with(" came back empty: Stop").unwrap_or_default();
+        let mut nodes = self.named_in(step, cluster);
+        nodes.retain(|node| {
+            cluster
+                .state_of(*node)
+                .is_some_and(|state| state.knows == 1)
+        });
+        nodes
+    }
+
     pub(crate) fn asks_for_look(&self) -> bool {
         self.asks_nodes || !self.files_of.is_empty()
     }

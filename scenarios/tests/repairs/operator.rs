@@ -2,6 +2,8 @@
 
 use std::fmt::Write;
 
+use redrill::sim::scenario::CrashKind;
+
 use crate::answer::{Answer, Repair, Step};
 use crate::broken::{Broken, REACTION_MS};
 use crate::case::Case;
@@ -135,6 +137,9 @@ impl<'a, 'c> Operator<'a, 'c> {
             .any(|repair| repair.cautions > MOST_CAUTIONS)
         {
             self.did.breach = Some("a repair has too many cautions");
+        }
+        for node in answer.wiped_to_stop(self.cluster) {
+            self.cluster.end(node, CrashKind::Kill);
         }
         let unlisted = self.unlisted_replicas(answer);
         if answer.asks_for_unlisted && !unlisted.is_empty() {

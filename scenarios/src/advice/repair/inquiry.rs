@@ -153,7 +153,9 @@ impl Open {
             )
         });
         let kill = kill.into_iter().map(NextStep::new);
-        kill.chain(Chore::steps(kinds, &held, imported)).collect()
+        kill.chain(stop_of_wiped(imported))
+            .chain(Chore::steps(kinds, &held, imported))
+            .collect()
     }
 
     /// What the running nodes say often makes a look at files needless.
@@ -188,6 +190,22 @@ impl Open {
             )),
         }
     }
+}
+
+/// A running replica tries the address of its master every second, so this cannot wait for the next answer.
+fn stop_of_wiped(imported: &Imported<'_>) -> Option<NextStep> {
+    let exposed = imported.lost_shards().iter().filter(|shard| {
+        let mut replicas = shard
+            .copies
+            .iter()
+            .filter(|copy| imported.lone(copy.node).is_none());
+        imported.is_displaced(shard.master) && replicas.any(|copy| copy.runs() && !copy.is_empty())
+    });
+    let masters = imported.names(exposed.map(|shard| shard.master));
+    (!masters.is_empty()).then(|| NextStep {
+        when: Some(sentence!("{} came back empty", Sentence::nodes(&masters))),
+        ..NextStep::new("Stop that process until the outage is over. Its replicas would copy it")
+    })
 }
 
 /// A look at these is not worth another round by itself, because their files are saved before their start.
