@@ -26,6 +26,11 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
 
 fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&Kept>) -> CopyRow {
     let kept = kept.filter(|kept| kept.copy.as_ref().is_some_and(|own| own.node == copy.node));
+    // Nothing is known about a copy that is gone.
+    let is_newest = kept.is_some_and(|kept| kept.at_risk.is_empty())
+        && !copy.is_empty()
+        && shard.copies.len() > 1
+        && shard.copies.iter().all(ShardCopy::can_serve);
     let seen = copy.seen();
     let position = seen.and_then(|seen| seen.position.as_ref());
     let appended = seen.and_then(|seen| seen.appended.as_ref());
@@ -46,7 +51,9 @@ fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&K
         heard_offset: copy.heard.map(|heard| heard.offset),
         appended_bytes: appended.map(|file| file.command_bytes),
         saved: saved_s.map(utc),
-        remark: remark(copy).map(str::to_owned),
+        remark: remark(copy)
+            .or(is_newest.then_some("newest"))
+            .map(str::to_owned),
     }
 }
 

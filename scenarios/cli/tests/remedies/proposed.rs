@@ -643,3 +643,22 @@ fn a_replica_that_serves_no_stale_data_is_allowed_to_for_its_save() {
     );
     assert!(!script("yes").contains(SETTING));
 }
+
+#[test]
+fn the_table_calls_a_copy_the_newest_only_with_a_proof() {
+    let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
+    let offset = format!(
+        "snapshot-keys=9 snapshot-time=900 snapshot-id={} snapshot-offset",
+        id(9)
+    );
+    for (field, remark) in [(&*offset, Some("newest")), ("aof-bytes=9 aof-time", None)] {
+        let mut nodes = Nodes::of_masters(&list);
+        nodes.answers.remove(&address(3));
+        for (node, value) in [(3, 700), (4, 800)] {
+            nodes.looks += &format!("redrill-files {} at=1000 {field}={value} end\n", id(node));
+        }
+        let copies = nodes.examine(&list).diagnosis.outage.unwrap().copies;
+        assert!(copies[1].is_kept);
+        assert_eq!(copies[1].remark.as_deref(), remark);
+    }
+}
