@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::slice;
 
-use redrill::internal::{Examined, Scripts};
+use redrill::internal::{Diagnosis, Examined, Scripts};
 use redrill::reports::diagnostics::{self, CopyRow, Diagnostic, Screen, View};
 use redrill_node::NodeId;
 use toml::Table;
@@ -24,6 +24,8 @@ pub(crate) struct Answer {
     /// The nodes whose files it asks for.
     pub(crate) files_of: Vec<String>,
     asks_nodes: bool,
+    /// It has found no outage, and its next step is to let redrill ask the nodes.
+    pub(crate) looks_again: bool,
     pub(crate) asks_for_unlisted: bool,
     /// Whether its last step is to come back.
     pub(crate) asks_again: bool,
@@ -91,6 +93,22 @@ fn is_undecided(copies: &[&CopyRow]) -> bool {
         })
 }
 
+/// The operator reads what was not checked only if the answer has no problem.
+fn sends_to_nodes(diagnosis: &Diagnosis) -> bool {
+    let problems = if diagnosis.troubles.is_empty() {
+        diagnosis.checked.gap.as_slice()
+    } else {
+        &diagnosis.troubles
+    };
+    let steps = problems
+        .iter()
+        .chain(&diagnosis.warnings)
+        .flat_map(|found| &found.next_steps);
+    steps
+        .flat_map(|step| &step.commands)
+        .any(|line| line.starts_with("redrill incident"))
+}
+
 impl Answer {
     /// `gone` are nodes for `--gone`. The operator leaves out those that redrill refuses, because their shard is up again.
     pub(crate) fn to(collected: &Collected, gone: &[String]) -> Self {
@@ -127,16 +145,7 @@ impl Answer {
             inquiry,
             ..
         } = examined;
-        let mut advice = diagnosis
-            .troubles
-            .iter()
-            .flat_map(|found| &found.next_steps);
-        let is_sent_to_nodes = shown.is_empty()
-            && advice.any(|step| {
-                step.commands
-                    .iter()
-                    .any(|line| line.starts_with("redrill incident"))
-            });
+        let looks_again = shown.is_empty() && sends_to_nodes(&diagnosis);
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let placeholders = nodes.clone().filter(|node| node.get("id").is_none());
@@ -158,7 +167,8 @@ impl Answer {
             problems,
             shown: screen.opening(View::default()),
             files_of: inquiry.files_of,
-            asks_nodes: inquiry.asks_nodes || is_sent_to_nodes,
+            asks_nodes: inquiry.asks_nodes,
+            looks_again,
             asks_for_unlisted: inquiry.of_unlisted.is_some(),
             in_files: in_files.map(|copy| copy.node.in_drill()).collect(),
             to_start: to_start.map(|copy| copy.node.in_drill()).collect(),

@@ -15,7 +15,8 @@ use crate::keys::{self, Keys};
 use crate::shell::{Pasted, Terminal};
 
 /// A list, the nodes, their files, the first starts after a power loss, and the repair.
-const MOST_ROUNDS: usize = 6;
+const MOST_ROUNDS: usize = 6 + MOST_LOOKS_AGAIN;
+const MOST_LOOKS_AGAIN: usize = 2;
 const MOST_SCRIPT_ROUNDS: usize = 3;
 const MOST_CAUTIONS: usize = 2;
 
@@ -31,6 +32,7 @@ pub(crate) struct Operator<'a, 'c> {
     /// The ids for `--gone`.
     gone: Vec<String>,
     script_rounds: usize,
+    looks_again: usize,
     pub(crate) did: Deeds,
 }
 
@@ -68,6 +70,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             added: Added::default(),
             gone: Vec::new(),
             script_rounds: 0,
+            looks_again: 0,
             did: Deeds::default(),
         }
     }
@@ -141,32 +144,10 @@ impl<'a, 'c> Operator<'a, 'c> {
         for node in answer.wiped_to_stop(self.cluster) {
             self.cluster.end(node, CrashKind::Kill);
         }
-        let unlisted = self.unlisted_replicas(answer);
-        if answer.asks_for_unlisted && !unlisted.is_empty() {
-            self.add_addresses(&unlisted);
-            self.look(answer);
+        if self.gathers_evidence(answer) {
             return false;
         }
-        let can_start = &self.case.at.can_start;
-        let has_moved = answer.step_with("run at new addresses").is_some()
-            && answer.takes_running_for_stopped(self.cluster, can_start);
-        if has_moved && self.added.addresses.is_empty() {
-            self.add_addresses(&self.cluster.members());
-            return false;
-        }
-        let forgotten = answer.forgotten_masters(self.cluster, can_start);
-        if let Some(step) = answer.step_with(IF_FORGOTTEN)
-            && !forgotten.is_empty()
-        {
-            self.hands
-                .start_forgotten(self.cluster, answer, &forgotten, step);
-            self.add_addresses(&forgotten);
-            return false;
-        }
-        if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
-            self.look(answer);
-            return false;
-        }
+        let forgotten = answer.forgotten_masters(self.cluster, &self.case.at.can_start);
         if !self.take_steps(answer) {
             return false;
         }
@@ -178,10 +159,51 @@ impl<'a, 'c> Operator<'a, 'c> {
             self.add_addresses(&forgotten);
         }
         let is_up = !answer.asks_again && self.cluster.comes_up(self.case.at.patience_ms);
+        if answer.step_with(", and ask again").is_some() {
+            return false;
+        }
         // Each script ends with the request to check the result. That can show more only if a replica waits.
         is_up
             && (answer.repairs().next().is_none()
                 || self.hidden_by_restarts().is_subset(&self.hands.saved))
+    }
+
+    /// Returns whether the answer needs more evidence than it had.
+    fn gathers_evidence(&mut self, answer: &Answer) -> bool {
+        if answer.looks_again && self.looks_again < MOST_LOOKS_AGAIN {
+            // After the first time, the nodes get the time to notice a failure.
+            self.cluster
+                .sleep(self.looks_again as u64 * 2 * self.cluster.timeout_ms());
+            self.looks_again += 1;
+            return true;
+        }
+        let unlisted = self.unlisted_replicas(answer);
+        if answer.asks_for_unlisted && !unlisted.is_empty() {
+            self.add_addresses(&unlisted);
+            self.look(answer);
+            return true;
+        }
+        let can_start = &self.case.at.can_start;
+        let has_moved = answer.step_with("run at new addresses").is_some()
+            && answer.takes_running_for_stopped(self.cluster, can_start);
+        if has_moved && self.added.addresses.is_empty() {
+            self.add_addresses(&self.cluster.members());
+            return true;
+        }
+        let forgotten = answer.forgotten_masters(self.cluster, can_start);
+        if let Some(step) = answer.step_with(IF_FORGOTTEN)
+            && !forgotten.is_empty()
+        {
+            self.hands
+                .start_forgotten(self.cluster, answer, &forgotten, step);
+            self.add_addresses(&forgotten);
+            return true;
+        }
+        if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
+            self.look(answer);
+            return true;
+        }
+        false
     }
 
     fn add_addresses(&mut self, nodes: &[usize]) {
