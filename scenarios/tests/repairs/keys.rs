@@ -31,12 +31,12 @@ pub(crate) fn write(cluster: &mut Cluster<'_>) -> Keys {
     written.cloned().collect()
 }
 
-/// The running master that claims the slot. Of two, it is the one that serves.
+/// The running master that claims the slot. Of two, it is the one that serves, or else reaches more masters.
 pub(crate) fn owner(cluster: &Cluster<'_>, slot: Slot) -> Option<usize> {
     let state = |node: &usize| cluster.state_of(*node).unwrap();
     let claims = |node: &usize| state(node).slots.iter().any(|range| range.contains(slot));
     let claimants = cluster.members().into_iter().filter(claims);
-    claimants.min_by_key(|node| !state(node).state_ok)
+    claimants.min_by_key(|node| (!state(node).state_ok, state(node).silent.len()))
 }
 
 /// `None` if it does not answer.
