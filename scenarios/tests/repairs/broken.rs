@@ -1,6 +1,6 @@
 //! Runs a case until its operator acts. The seed repeats, so each way out begins with the same broken cluster.
 
-use redrill::sim::scenario::StepAction;
+use redrill::sim::scenario::{StepAction, Trigger};
 
 use crate::case::Case;
 use crate::cluster::{Cluster, steer};
@@ -62,21 +62,29 @@ pub(crate) fn with_broken<T>(
 }
 
 impl Case {
-    /// A node that the drill is about to start can start. Otherwise the operator would tell redrill a lie.
-    pub(crate) fn with_returning_nodes(&self) -> Self {
-        let returning = with_broken(self, |cluster, _| {
-            let mut nodes: Vec<usize> = cluster.nodes().collect();
-            nodes.retain(|node| cluster.address(*node).is_none() && !self.at.can_start[*node]);
-            if !nodes.is_empty() {
+    /// Removes two contradictions that only a run shows.
+    ///
+    /// Each way out must meet the same faults, and a step that still waits for a line of the log would hit only some. And a
+    /// node that the drill is about to start can start: otherwise the operator would tell redrill a lie.
+    pub(crate) fn consistent(&self) -> Self {
+        let mut case = self.clone();
+        with_broken(self, |cluster, _| {
+            for (number, step) in (0..).zip(&mut case.scenario.steps) {
+                if let Trigger::After { nth, .. } = &mut step.trigger
+                    && cluster.is_planned(number)
+                {
+                    *nth = u32::MAX;
+                }
+            }
+            let mut gone: Vec<usize> = cluster.nodes().collect();
+            gone.retain(|node| cluster.address(*node).is_none() && !self.at.can_start[*node]);
+            if !gone.is_empty() {
                 cluster.sleep(self.at.patience_ms);
             }
-            nodes.retain(|node| cluster.address(*node).is_some());
-            nodes
+            for node in gone {
+                case.at.can_start[node] = cluster.address(node).is_some();
+            }
         });
-        let mut case = self.clone();
-        for node in returning.into_iter().flatten() {
-            case.at.can_start[node] = true;
-        }
         case
     }
 }

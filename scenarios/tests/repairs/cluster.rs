@@ -125,6 +125,11 @@ impl Cluster<'_> {
         }
     }
 
+    /// Whether this step of the drill has not begun.
+    pub(crate) fn is_planned(&self, step: u16) -> bool {
+        self.controls.progress(step) == Progress::Planned
+    }
+
     pub(crate) fn selector(&self, node: usize) -> Selector {
         Selector::Name(self.name(node).to_owned())
     }

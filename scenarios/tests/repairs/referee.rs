@@ -70,7 +70,7 @@ struct Followed {
 }
 
 pub(crate) fn judge(case: &Case) -> Judged {
-    let case = &case.with_returning_nodes();
+    let case = &case.consistent();
     let mut story = case.drill.clone();
     let followed = follow(case, &mut story);
     let saves = match followed.as_ref().map(|followed| &followed.did) {
