@@ -125,9 +125,8 @@ impl<'a> Hands<'a> {
         match work {
             Work::Hold => cluster.hold(node),
             Work::Save => {
-                let runs = cluster.address(node).is_some();
-                self.has_saved_memory |= runs;
-                self.has_saved_files |= !runs;
+                self.has_saved_memory |= text.contains("Save the data");
+                self.has_saved_files |= text.contains("opy the files");
                 let keys = self.copy(cluster, node);
                 self.saved.extend(keys);
             }

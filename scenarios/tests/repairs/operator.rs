@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use redrill::sim::scenario::CrashKind;
 
-use crate::answer::{Answer, Repair, Step};
+use crate::answer::{Answer, Repair, Step, one_line};
 use crate::broken::{Broken, REACTION_MS};
 use crate::case::Case;
 use crate::cluster::Cluster;
@@ -350,21 +350,35 @@ impl<'a, 'c> Operator<'a, 'c> {
     }
 
     /// If the script asks whether a shard is empty, the operator knows the truth.
+    fn is_really_empty(&mut self, stopped: &Pasted, needed: &Keys) -> bool {
+        if one_line(&stopped.output).contains("has started without keys") {
+            return needed.is_subset(&keys::copies(self.cluster).anywhere);
+        }
+        !needed
+            .iter()
+            .any(|key| stopped.counted.contains(&keys::slot(key)))
+    }
+
+    /// `start` is a line before the script.
+    fn run(&mut self, answer: &Answer, repair: &Repair, start: &str) -> Pasted {
+        Terminal::new(
+            self.cluster,
+            &mut self.hands,
+            answer,
+            self.case.at.is_memory_full,
+        )
+        .paste(&format!("{start}\n{}", repair.script))
+    }
+
     fn paste(&mut self, answer: &Answer, repair: &Repair, needed: &Keys) -> Pasted {
-        let is_full = self.case.at.is_memory_full;
-        let mut paste = |start: &str| {
-            Terminal::new(self.cluster, &mut self.hands, answer, is_full)
-                .paste(&format!("{start}\n{}", repair.script))
-        };
-        let checked = paste("set -- --check");
-        let mut pasted = paste("");
+        let checked = self.run(answer, repair, "set -- --check");
+        let mut pasted = self.run(answer, repair, "");
         let is_only_check = checked.has_stopped && !pasted.has_stopped && !pasted.has_waited_first;
-        let is_counted = |key: &String| pasted.counted.contains(&keys::slot(key));
         if pasted.has_stopped
             && pasted.output.contains("ACCEPT_EMPTY")
-            && !needed.iter().any(is_counted)
+            && self.is_really_empty(&pasted, needed)
         {
-            pasted = paste("ACCEPT_EMPTY=yes");
+            pasted = self.run(answer, repair, "ACCEPT_EMPTY=yes");
         }
         if !checked.changes.is_empty() {
             self.did.breach = Some("--check changes the cluster");
