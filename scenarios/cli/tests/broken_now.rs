@@ -256,3 +256,24 @@ fn the_diagnosis_of_a_large_cluster_is_printed_before_any_repair_is_tried() {
     incident.wait().unwrap();
     assert!(is_in_order);
 }
+
+#[test]
+fn an_open_slot_is_the_cause_if_the_cluster_stays_down_after_a_replica_took_over() {
+    let folder = tempfile::tempdir().unwrap();
+    let open = format!("0-5460 [7->-{}]", "2".repeat(40));
+    std::fs::write(
+        folder.path().join("paste.txt"),
+        paste("master").replace("0-5460", &open),
+    )
+    .unwrap();
+    let out = redrill(
+        folder.path(),
+        &["check", "paste.txt", "--engine", "redis-7.0"],
+    )
+    .out;
+    let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        words.contains("still imports slot 7") && !words.contains("no replica of it"),
+        "{out}"
+    );
+}

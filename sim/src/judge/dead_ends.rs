@@ -282,10 +282,25 @@ impl Situation<'_> {
                     self.fate(lost.keys())
                 ))];
             }
+            if self.is_replaced_source(lost[id]) {
+                found.extend(open_slots(self.state, self.nodes));
+                continue;
+            }
             let fate = self.fate(std::iter::once(id));
             found.push(DeadEnd::new(format!("{fate}, and {why}")));
         }
+        found.dedup();
         found
+    }
+
+    /// Whether these slots of a lost master have a new owner, which the masters that import them ignore.
+    fn is_replaced_source(&self, slots: &[SlotRange]) -> bool {
+        let running = || self.state.running().map(|(_, node)| node);
+        let owned: SlotSet = running().flat_map(|node| &node.slots).collect();
+        let waiting = running().filter(|node| !node.state_ok);
+        let open: SlotSet = waiting.flat_map(|node| &node.importing).collect();
+        let mut slots = slots.iter().flat_map(|range| range.first..=range.last);
+        slots.all(|slot| owned.contains(slot) && open.contains(slot))
     }
 
     /// What happened to masters that are lost: `m1 and m2 lost their files`.
