@@ -100,6 +100,9 @@ pub(crate) fn find(imported: &Imported<'_>) -> Vec<Diagnostic> {
             silent = silent
                 .consequence(consequence)
                 .next(imported.known.ask_all("Look again"));
+        } else if silence == Silence::NoAnswer && nodes.iter().any(|named| !named.is_lost) {
+            let step = "Look again after the node-timeout, and before you start a node";
+            silent = silent.next(imported.known.ask_all(step));
         }
         let has_all_masters = imported.unowned_slots().is_empty();
         let owners = names(&|named| {
