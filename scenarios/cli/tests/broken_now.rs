@@ -277,3 +277,14 @@ fn an_open_slot_is_the_cause_if_the_cluster_stays_down_after_a_replica_took_over
         "{out}"
     );
 }
+
+#[test]
+fn a_nodes_conf_that_shows_an_outage_gets_a_look_at_all_nodes_and_no_script() {
+    let file =
+        list("master").replace("0-5460", "100-5460") + "vars currentEpoch 3 lastVoteEpoch 0\n";
+    let out = incident(&tempfile::tempdir().unwrap(), &file, &[]);
+    assert!(
+        out.contains("Look at the files of all nodes") && !out.contains(SCRIPT),
+        "{out}"
+    );
+}

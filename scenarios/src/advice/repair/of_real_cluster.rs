@@ -36,6 +36,15 @@ pub(crate) struct Tried {
 }
 
 impl Tried {
+    /// A `nodes.conf` has the damage of its last save. All nodes may have stopped since.
+    pub(super) fn of_state_file(imported: &Imported<'_>) -> Self {
+        Self {
+            inquiry: Inquiry::of_all_files(imported),
+            further: vec![all_stopped::if_one_runs()],
+            ..Self::default()
+        }
+    }
+
     /// No lost node returns in the drill, so its repair needs no choice of a copy. That takes further runs.
     pub(super) fn drill_steps(&self, imported: &Imported<'_>) -> Option<String> {
         let Some(layout) = &self.undecided else {
@@ -71,6 +80,13 @@ pub(crate) fn tried(
     if diagnosis.outage.is_none() {
         return Tried::default();
     }
+    let known = imported.known;
+    if known.has_only_files() && !known.are_all_stopped() && known.told.is_empty() {
+        return Tried {
+            undecided: layout(imported, diagnosis, drill),
+            ..Tried::of_state_file(imported)
+        };
+    }
     let inquiry = if master_hangs::way_out(imported).is_none() {
         Inquiry::of(imported)
     } else {
@@ -91,12 +107,9 @@ pub(crate) fn tried(
         },
     };
     tried.further.extend(tried.inquiry.of_unlisted.clone());
-    tried.further.extend(
-        imported
-            .known
-            .are_all_stopped()
-            .then(all_stopped::if_one_runs),
-    );
+    tried
+        .further
+        .extend(known.are_all_stopped().then(all_stopped::if_one_runs));
     tried
 }
 
@@ -107,9 +120,7 @@ fn of_listed_nodes(
     inquiry: Inquiry,
     progress: &dyn Fn(&str),
 ) -> Tried {
-    let layout = (imported.nodes.len() <= MOST_NODES && !diagnosis.is_partial)
-        .then(|| layout(imported, diagnosis, drill))
-        .flatten();
+    let layout = layout(imported, diagnosis, drill);
     let layout = layout.as_ref();
     progress("the cluster as it is");
     if let Some(remedy) = layout.and_then(|layout| moved::meet_all(imported, layout)) {
@@ -258,6 +269,9 @@ fn steps(imported: &Imported<'_>, remedies: &[Remedy]) -> Option<String> {
 
 /// The runs need the cluster as a drill.
 fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option<Layout> {
+    if imported.nodes.len() > MOST_NODES || diagnosis.is_partial {
+        return None;
+    }
     // With slots that have no owner, no drill could begin otherwise.
     let has_gaps = !imported.unowned_slots().is_empty();
     let overrides =

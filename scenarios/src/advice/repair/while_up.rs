@@ -6,7 +6,7 @@ use super::inquiry::{Inquiry, ask_with};
 use super::of_real_cluster::Tried;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{all_stopped, older_than_replica};
+use crate::diagnosis::rules::older_than_replica;
 use crate::import::facts::imported::Imported;
 
 /// A diagnostic, and its steps.
@@ -15,12 +15,7 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
         return None;
     }
     if let Some(doubt) = diagnosis.only_files.clone() {
-        let tried = Tried {
-            inquiry: Inquiry::of_all_files(imported),
-            further: vec![all_stopped::if_one_runs()],
-            ..Tried::default()
-        };
-        return Some((doubt, tried));
+        return Some((doubt, Tried::of_state_file(imported)));
     }
     let mut warnings = diagnosis.warnings.iter();
     let found = warnings.find(|found| found.code == codes::OLDER_THAN_REPLICA)?;

@@ -18,6 +18,10 @@ pub(crate) struct Told {
 }
 
 impl Told {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.kept.is_empty() && self.gone.is_empty()
+    }
+
     pub(super) fn keeps(&self, node: NodeId) -> bool {
         self.kept.contains(&node)
     }
