@@ -14,8 +14,6 @@ use crate::cluster::Cluster;
 use crate::keys::{self, Keys};
 use crate::writes::Writes;
 
-const MOST_LOADING_S: usize = 600;
-
 /// Of a command in an append-only file.
 const WRITE_BYTES: usize = 70;
 
@@ -65,15 +63,7 @@ fn beside_empty_file(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) ->
 }
 
 fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Files> {
-    let keys = (0..MOST_LOADING_S).find_map(|_| {
-        let loaded = keys::on(cluster, node);
-        let has_ended = cluster.address(node).is_none();
-        if loaded.is_none() && !has_ended {
-            cluster.sleep(1000);
-            return None;
-        }
-        Some(loaded)
-    })??;
+    let keys = keys::when_loaded(cluster, node)?;
     let info = cluster.ask(node, "INFO").ok()?;
     let field = |name: &str| {
         let mut lines = info.lines();

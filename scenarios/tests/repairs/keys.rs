@@ -12,6 +12,8 @@ pub(crate) type Keys = BTreeSet<String>;
 /// The slots that the drills of the hunt move most, and the first slots of its masters.
 const SPECIAL_SLOTS: [Slot; 6] = [2592, 6657, 14_915, 0, 5461, 10_923];
 
+const MOST_LOADING_S: usize = 600;
+
 static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
     let names = || (0..).map(|number| format!("key{number}"));
     let special = SPECIAL_SLOTS.map(|wanted| names().find(|key| slot(key) == wanted).unwrap());
@@ -46,6 +48,19 @@ pub(crate) fn on(cluster: &mut Cluster<'_>, node: usize) -> Option<Keys> {
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('('));
     Some(keys.map(str::to_owned).collect())
+}
+
+/// Waits for a node that is starting. `None` if it ends instead.
+pub(crate) fn when_loaded(cluster: &mut Cluster<'_>, node: usize) -> Option<Keys> {
+    (0..MOST_LOADING_S).find_map(|_| {
+        let loaded = on(cluster, node);
+        let has_ended = cluster.address(node).is_none();
+        if loaded.is_none() && !has_ended {
+            cluster.sleep(1000);
+            return None;
+        }
+        Some(loaded)
+    })?
 }
 
 /// For each of these slots. One step for each of thousands of slots would be slow, so we count ourselves.

@@ -59,6 +59,7 @@ impl Outcome {
         for node in cluster.members() {
             cluster.restart(node);
             cluster.sleep(2000);
+            keys::when_loaded(cluster, node);
             if !cluster.comes_up(case.at.patience_ms) {
                 return None;
             }
