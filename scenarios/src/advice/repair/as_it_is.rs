@@ -10,7 +10,7 @@ use super::of_run::Patient;
 use crate::advice::change::durations::gossip_s;
 use crate::advice::change::{Act, Change, Work};
 use crate::advice::rules::restore::{self, Restores};
-use crate::advice::rules::returns::{bring_back, start_and_meet};
+use crate::advice::rules::returns::start_and_meet;
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, Applied, prepared};
 use crate::drill::Condition;
@@ -133,7 +133,7 @@ impl AsItIs {
     }
 
     /// For a cluster that does not [need copies](Self::needs_copies): first with the nodes that are down, then without.
-    pub(crate) fn remedies(&self) -> Vec<Remedy> {
+    pub(crate) fn remedies(&self, bring_back: fn(&Layout) -> Option<Change>) -> Vec<Remedy> {
         let layout = &self.idle.layout;
         let down = layout.names(&layout.all(|node| !layout.runs(node)));
         let (nodes, all) = (

@@ -10,7 +10,7 @@ use super::script_steps::Repair;
 use super::{cold_start, moved, of_lone_nodes};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
-use crate::advice::rules::unowned_slots;
+use crate::advice::rules::{returns, unowned_slots};
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slots};
 use crate::drill::written::NewDrill;
@@ -305,7 +305,7 @@ fn way(
     };
     if !as_it_is.needs_copies() {
         return Way {
-            remedies: as_it_is.remedies(),
+            remedies: as_it_is.remedies(returns::bring_back),
             ..Way::default()
         };
     }

@@ -156,7 +156,9 @@ impl<'a> Search<'a> {
         if as_it_is.needs_copies() {
             return false;
         }
-        let mut remedies = as_it_is.remedies().into_iter();
+        let mut remedies = as_it_is
+            .remedies(returns::bring_back_to_assumed_shards)
+            .into_iter();
         match (remedies.next(), as_it_is.settled()) {
             (Some(mut first), _) => {
                 if let Some(when) = &first.when
