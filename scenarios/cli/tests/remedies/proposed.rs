@@ -78,6 +78,12 @@ impl Nodes {
         (1..=3).fold(Self::default(), |all, node| all.with(node, list, 1000, ""))
     }
 
+    fn without_third(list: &str) -> Self {
+        let mut nodes = Self::of_masters(list);
+        nodes.answers.remove(&address(3));
+        nodes
+    }
+
     fn with_lone(mut self, node: usize, slots: &str, keys: u64, info: &str) -> Self {
         self.given.push(address(node));
         let list = line(node, "master", None, slots).replace(&format!(" 0 0 {node} "), " 0 0 0 ");
@@ -363,8 +369,7 @@ fn a_shard_with_fewer_replicas_than_the_others_may_have_one_that_no_list_shows()
         list.extend(
             (1..=shards_with_replica).map(|master| line(master + 3, "slave", Some(master), "")),
         );
-        let mut nodes = Nodes::of_masters(&list);
-        nodes.answers.remove(&address(3));
+        let nodes = Nodes::without_third(&list);
         let advice = nodes.advice(&list);
         assert_eq!(advice.contains("not in the table"), is_asked, "{advice}");
     }
@@ -477,8 +482,7 @@ fn a_running_replica_with_the_best_copy_replaces_a_master_that_has_restarted_emp
 #[test]
 fn the_files_of_a_dead_master_are_saved_before_its_frozen_replica_may_continue() {
     let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
-    let mut nodes = Nodes::of_masters(&list);
-    nodes.answers.remove(&address(3));
+    let mut nodes = Nodes::without_third(&list);
     nodes.answers.entry(address(4)).or_default().hangs = true;
     nodes.looks = format!(
         "redrill-files {} at=1000 slot=10923 aof-time=900 aof-bytes=900 end\n",
@@ -597,8 +601,7 @@ fn a_forgotten_master_that_starts_from_its_snapshot_gets_its_append_only_file_ba
 fn the_only_copy_is_saved_before_its_start_unless_a_look_has_shown_its_file() {
     let list = masters("master,fail");
     let advice = |looks: String| {
-        let mut nodes = Nodes::of_masters(&list);
-        nodes.answers.remove(&address(3));
+        let nodes = Nodes::without_third(&list);
         Nodes { looks, ..nodes }.advice(&list)
     };
     assert_in_order(
@@ -617,11 +620,19 @@ fn the_only_copy_is_saved_before_its_start_unless_a_look_has_shown_its_file() {
 fn a_master_is_replaced_only_if_it_has_not_run_since_the_list() {
     let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
     let list = list.replace("master - 0 0 2", "master - 0 999000 2");
-    let mut nodes = Nodes::of_masters(&list);
-    nodes.answers.remove(&address(3));
-    nodes.keep.push(id(4));
+    let keeping = |node| {
+        Nodes {
+            keep: vec![id(node)],
+            ..Nodes::without_third(&list)
+        }
+        .script(&list)
+    };
     let check = format!("not_heard_since {} 192.0.2.3:6379 999000", id(3));
-    assert_in_order(&nodes.script(&list), &[&check, "try CLUSTER FAILOVER"]);
+    assert_in_order(
+        &keeping(4),
+        &["has loading:0", &check, "try CLUSTER FAILOVER"],
+    );
+    assert!(!keeping(3).contains(&check));
 }
 
 #[test]
@@ -652,8 +663,7 @@ fn the_table_calls_a_copy_the_newest_only_with_a_proof() {
         id(9)
     );
     for (field, remark) in [(&*offset, Some("newest")), ("aof-bytes=9 aof-time", None)] {
-        let mut nodes = Nodes::of_masters(&list);
-        nodes.answers.remove(&address(3));
+        let mut nodes = Nodes::without_third(&list);
         for (node, value) in [(3, 700), (4, 800)] {
             nodes.looks += &format!("redrill-files {} at=1000 {field}={value} end\n", id(node));
         }

@@ -135,7 +135,6 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
         change.on(layout.name(*node), [Act::Wait(is_unchanged)]);
     }
     for restore in restores {
-        change.on_each(witness(layout), has_not_run(layout, restore).map(Act::Wait));
         change.on_each([layout.name(restore.master)], stop(layout, restore));
     }
     change.tasks.retain(|task| !task.acts.is_empty());
@@ -149,6 +148,13 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
             change.on(name, [Act::Wait(Fact::LoadedWith { appendonly })]);
         }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
+    }
+    // A start can take minutes, so this comes after it.
+    for fact in restores
+        .iter()
+        .filter_map(|restore| has_not_run(layout, restore))
+    {
+        change.on_each(witness(layout), [Act::Wait(fact)]);
     }
     let moved: Vec<usize> = moved.into_iter().map(|(_, heir, _)| heir.node).collect();
     match start_and_meet(layout, &[], &moved) {
