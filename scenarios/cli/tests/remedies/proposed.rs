@@ -672,3 +672,13 @@ fn the_table_calls_a_copy_the_newest_only_with_a_proof() {
         assert_eq!(copies[1].remark.as_deref(), remark);
     }
 }
+
+#[test]
+fn the_only_copies_of_two_shards_are_saved_before_either_starts() {
+    let list = masters("master,fail").replace("master - 0 0 2", "master,fail - 0 0 2");
+    let advice = Nodes::default().with(1, &list, 1000, "").advice(&list);
+    assert_in_order(
+        &advice,
+        &["Copy the files of m2 and m3", "Start the masters"],
+    );
+}

@@ -142,26 +142,25 @@ impl Change {
             .splice(place..place, Task::of_chores(new, confirms));
     }
 
+    /// Saves the files of all nodes that it starts before the first start, which can bring up a whole host. Returns the others.
+    fn save_before_starts(&mut self, nodes: IndexSet<String>) -> IndexSet<String> {
+        let is_started =
+            |node: &String| self.tasks.iter().any(|task| task.has(node, Act::is_start));
+        let (started, others): (IndexSet<_>, IndexSet<_>) = nodes.into_iter().partition(is_started);
+        let mut tasks = self.tasks.iter();
+        if let Some(first) = tasks.position(|task| task.acts.iter().any(Act::is_start)) {
+            let save = Chore::of(Kind::SaveFiles, started);
+            self.insert_chores(first, save.into_iter().collect(), true);
+        }
+        others
+    }
+
     /// Turns its stakes into steps, and into the work that follows it. The cautions of rules become remarks if there is no
     /// room.
     pub(crate) fn with_precautions(mut self) -> Self {
         let stakes = std::mem::take(&mut self.stakes);
         self.save_before(None, Chore::of(Kind::SaveMemory, stakes.memory));
-        let mut unsaved = IndexSet::new();
-        for node in stakes.files {
-            match self
-                .tasks
-                .iter()
-                .position(|task| task.has(&node, Act::is_start))
-            {
-                Some(place) => self.insert_chores(
-                    place,
-                    Vec::from_iter(Chore::of(Kind::SaveFiles, [node])),
-                    true,
-                ),
-                None => _ = unsaved.insert(node),
-            }
-        }
+        let unsaved = self.save_before_starts(stakes.files);
         let stopped = &(&stakes.must_not_run | &unsaved) | &stakes.to_kill;
         let stops = |node: &&String| {
             self.tasks

@@ -111,6 +111,12 @@ impl Appendonly {
 }
 
 impl Restore {
+    fn starts(&self, node: usize) -> bool {
+        self.heir
+            .as_ref()
+            .is_some_and(|heir| heir.node == node && heir.start.is_some())
+    }
+
     fn successor(&self) -> Option<&Heir> {
         self.heir.as_ref().filter(|heir| heir.node != self.master)
     }
@@ -318,9 +324,9 @@ fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
         restore.at_risk.iter().partition(|node| layout.runs(**node));
     let heir = restore.heir.as_ref().map(|heir| layout.name(heir.node));
     // A node refuses `SAVE` while it loads, and that of an empty one would replace its snapshot.
-    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running
-        .iter()
-        .partition(|node| restore.loading.contains(node) || restore.empty.contains(node));
+    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running.iter().partition(|node| {
+        restore.loading.contains(node) || restore.empty.contains(node) || restore.starts(**node)
+    });
     change.save_before(heir, Chore::of(Kind::SaveFiles, in_files.iter().map(name)));
     change.save_before(
         heir,
