@@ -82,6 +82,8 @@ impl Repair {
         // The script has a step for each precaution, and none for the other cautions.
         if step.cautions.len() > MOST_CAUTIONS {
             step.cautions.clone_from(&self.own.cautions);
+            step.action +=
+                sentence!(". Keep each stopped node down until the script asks for its start");
         }
         step
     }
