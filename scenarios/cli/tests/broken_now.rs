@@ -279,12 +279,21 @@ fn an_open_slot_is_the_cause_if_the_cluster_stays_down_after_a_replica_took_over
 }
 
 #[test]
-fn a_nodes_conf_that_shows_an_outage_gets_a_look_at_all_nodes_and_no_script() {
-    let file =
-        list("master").replace("0-5460", "100-5460") + "vars currentEpoch 3 lastVoteEpoch 0\n";
-    let out = incident(&tempfile::tempdir().unwrap(), &file, &[]);
-    assert!(
-        out.contains("Look at the files of all nodes") && !out.contains(SCRIPT),
-        "{out}"
-    );
+fn a_nodes_conf_gets_a_look_at_the_files_first_whatever_damage_it_shows() {
+    for (lines, options) in [
+        (list("master").replace("0-5460", "100-5460"), &[][..]),
+        (list("master").replacen("slave", "slave,fail", 1), &[]),
+        (
+            list("master,fail"),
+            &["--keep", "10.9.8.5:6379", "--keep", "10.9.8.6:6379"],
+        ),
+    ] {
+        let file = lines + "vars currentEpoch 3 lastVoteEpoch 0\n";
+        let out = incident(&tempfile::tempdir().unwrap(), &file, options);
+        assert!(out.contains("Look at the files of"), "{out}");
+        assert!(
+            !out.contains("--check") && !out.contains("Bring back"),
+            "{out}"
+        );
+    }
 }

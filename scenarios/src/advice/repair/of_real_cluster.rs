@@ -81,7 +81,7 @@ pub(crate) fn tried(
         return Tried::default();
     }
     let known = imported.known;
-    if known.has_only_files() && !known.are_all_stopped() && known.told.is_empty() {
+    if known.has_only_files() && !known.are_all_stopped() {
         return Tried {
             undecided: layout(imported, diagnosis, drill),
             ..Tried::of_state_file(imported)

@@ -55,7 +55,7 @@ pub(super) fn find(
     let (replaced, mut dead): (Vec<Ghost>, Vec<Ghost>) =
         ghosts.partition(|ghost| ghost.is_replaced);
     // Their diagnostic says when they may start.
-    if !older_than_replica::at_risk(imported).is_empty() {
+    if !older_than_replica::at_risk(imported).is_empty() || imported.known.has_only_files() {
         dead.clear();
     }
     let loops = resync_loops::find(imported);

@@ -65,6 +65,7 @@ pub(crate) fn assumed_shard(former: &FormerMaster<'_>) -> Option<Diagnostic> {
 /// Empty if another diagnostic says when the nodes may start. Only `INFO` shows whether a master has restarted.
 pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     let has_rivals = imported.has_lost_master()
+        || imported.known.has_only_files()
         || !older_than_replica::at_risk(imported).is_empty()
         || imported.frozen_beside_restarted().next().is_some();
     let mut replicas = imported

@@ -279,9 +279,9 @@ impl RealCluster {
         self.is_of_state_file && self.answers.is_empty() && self.answers_of_unknown_nodes.is_empty()
     }
 
-    /// People look at files when nodes are stopped.
+    /// People look at files, or choose among them, when nodes are stopped.
     pub(crate) fn are_all_stopped(&self) -> bool {
-        self.has_only_files() && !self.looks.is_empty()
+        self.has_only_files() && !(self.looks.is_empty() && self.told.is_empty())
     }
 
     pub(crate) fn has_two_masters(&self) -> bool {
