@@ -26,8 +26,9 @@ pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
 
 fn row(imported: &Imported<'_>, shard: &Shard, copy: &ShardCopy, kept: Option<&Kept>) -> CopyRow {
     let kept = kept.filter(|kept| kept.copy.as_ref().is_some_and(|own| own.node == copy.node));
-    // Nothing is known about a copy that is gone.
+    // Nothing is known about a copy that is gone, or whose shard no list shows.
     let is_newest = kept.is_some_and(|kept| kept.at_risk.is_empty())
+        && imported.unplaced().next().is_none()
         && !copy.is_empty()
         && shard.copies.len() > 1
         && shard.copies.iter().all(ShardCopy::can_serve);
