@@ -351,7 +351,7 @@ impl<'a, 'c> Operator<'a, 'c> {
 
     /// If the script asks whether a shard is empty, the operator knows the truth.
     fn is_really_empty(&mut self, stopped: &Pasted, needed: &Keys) -> bool {
-        if one_line(&stopped.output).contains("has started without keys") {
+        if one_line(&stopped.output).contains("It is empty.") {
             return needed.is_subset(&keys::copies(self.cluster).anywhere);
         }
         !needed

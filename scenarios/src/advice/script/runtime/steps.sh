@@ -63,9 +63,9 @@ compare_keys() {
   [ "$removed" -lt "${2:-0}" ] || removed=$((removed - ${2:-0}))
   say "  $node has $keys keys. The table of copies had ${1:-no count for it}."
   if [ $# = 0 ]; then
-    reply="It has started without keys. With appendonly yes, a node ignores its\
- snapshot. Start no other node of its shard, and keep what you have saved. If\
- the shard was empty, set ACCEPT_EMPTY=yes."
+    reply="It is empty. If it has a snapshot, it may have ignored that because\
+ of appendonly yes. Start no other node of its shard, and keep what you have\
+ saved. If it had no data on disk, set ACCEPT_EMPTY=yes."
     is_filled || [ "$removed" -gt 0 ]
     return
   fi
