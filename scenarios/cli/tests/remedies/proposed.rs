@@ -44,6 +44,8 @@ struct Nodes {
     given: Vec<String>,
     keep: Vec<String>,
     looks: String,
+    /// Their `redis.conf`.
+    config: Option<&'static str>,
 }
 
 impl RunningNodes for Nodes {
@@ -118,7 +120,10 @@ impl Nodes {
         let given = self.given.clone();
         let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
         let cluster = cluster.with_given(&given, &mut self);
-        let cluster = cluster.with_running(&address(1), &mut self);
+        let mut cluster = cluster.with_running(&address(1), &mut self);
+        if let Some(config) = self.config {
+            cluster = cluster.with_config(config, "redis.conf").unwrap();
+        }
         let mut material = Material::default();
         material.add("files.txt", &self.looks);
         let mut cluster = material.sort(Some(cluster)).cluster;
@@ -681,4 +686,28 @@ fn the_only_copies_of_two_shards_are_saved_before_either_starts() {
         &advice,
         &["Copy the files of m2 and m3", "Start the masters"],
     );
+}
+
+#[test]
+fn only_a_redis_conf_shows_that_the_next_start_loads_the_append_only_file_too() {
+    let list = masters("master,fail");
+    for config in [None, Some("cluster-enabled yes\nappendonly yes")] {
+        let mut nodes = Nodes {
+            config,
+            ..Nodes::without_third(&list)
+        };
+        for answers in nodes.answers.values_mut() {
+            answers.settings.set("appendonly", "yes").unwrap();
+        }
+        nodes.looks = format!(
+            "redrill-files {} at=1000 aof-time=900 aof-bytes=9 end\n",
+            id(3)
+        );
+        let advice = nodes.advice(&list);
+        assert_eq!(
+            advice.contains("Make sure that the redis.conf"),
+            config.is_none(),
+            "{advice}"
+        );
+    }
 }

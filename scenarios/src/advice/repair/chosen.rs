@@ -257,6 +257,8 @@ pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Ap
     }
     let usual = declared.or_else(|| known.running("appendonly").value());
     match (copy.needs_appendonly()?, usual) {
+        // It may have been turned on only with `CONFIG SET`.
+        (true, _) if declared.is_none() => Some(Appendonly::Check(true)),
         (true, Some("yes")) | (false, Some("no")) => None,
         (false, Some(_)) => Some(Appendonly::MustBeOn),
         (value, _) => Some(Appendonly::Check(value)),
