@@ -711,3 +711,20 @@ fn only_a_redis_conf_shows_that_the_next_start_loads_the_append_only_file_too() 
         );
     }
 }
+
+#[test]
+fn a_frozen_replica_may_still_end_the_outage() {
+    let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
+    for hangs in [false, true] {
+        let mut nodes = Nodes::without_third(&list);
+        nodes.answers.entry(address(4)).or_default().hangs = hangs;
+        let said = nodes
+            .examine(&list)
+            .diagnosis
+            .outage
+            .unwrap()
+            .paragraph()
+            .in_drill();
+        assert_eq!(said.contains("a paused process continues"), hangs, "{said}");
+    }
+}

@@ -111,6 +111,7 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
         (
             state
                 .owners()
+                .chain(state.replicas_of(master))
                 .any(|node| state.members[node].process == Ok(Process::Hangs)),
             Unless::ProcessContinues,
         ),
