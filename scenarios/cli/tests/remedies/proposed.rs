@@ -728,3 +728,18 @@ fn a_frozen_replica_may_still_end_the_outage() {
         assert_eq!(said.contains("a paused process continues"), hangs, "{said}");
     }
 }
+
+#[test]
+fn a_stopped_replica_is_promoted_over_its_barred_sibling_also_if_other_shards_lack_replicas() {
+    let list = masters("master,fail")
+        + &line(4, "slave,fail", Some(3), "")
+        + &line(5, "slave", Some(3), "");
+    let nodes = Nodes {
+        keep: vec![id(4)],
+        ..Nodes::without_third(&list)
+    };
+    assert_in_order(
+        &nodes.script(&list),
+        &["no-failover yes", "Start 192.0.2.4", "try CLUSTER FAILOVER"],
+    );
+}

@@ -8,6 +8,7 @@ use super::inquiry::Inquiry;
 use super::of_run::{MOST_NODES, WORKED};
 use super::script_steps::Repair;
 use super::{cold_start, moved, of_lone_nodes};
+use crate::advice::change::act::MIGRATION;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::{returns, unowned_slots};
@@ -300,6 +301,10 @@ fn way(
     let (Some(chosen), Some(layout)) = (chosen, layout) else {
         return Way::default();
     };
+    // The search lets the cluster settle after each start, so a replica could leave before its promotion. A script does not wait.
+    let starts_replica = chosen.heirs().any(|copy| !copy.runs() && !copy.is_master());
+    let pinned = starts_replica.then(|| layout.with_setting(None, MIGRATION, "no").ok());
+    let layout = pinned.flatten().unwrap_or(layout);
     let Ok(as_it_is) = AsItIs::run(&layout) else {
         return Way::default();
     };
