@@ -743,3 +743,36 @@ fn a_stopped_replica_is_promoted_over_its_barred_sibling_also_if_other_shards_la
         &["no-failover yes", "Start 192.0.2.4", "try CLUSTER FAILOVER"],
     );
 }
+
+#[test]
+fn a_wiped_master_is_stopped_before_the_look_only_if_a_running_replica_has_keys() {
+    let list = masters("master,fail,noaddr").replace("master - 0 0 2", "master,fail - 0 0 2")
+        + &line(4, "slave", Some(3), "")
+        + &line(5, "slave,fail", Some(2), "");
+    for keys in [0, 9] {
+        let nodes =
+            Nodes::default()
+                .with(1, &list, 1000, "")
+                .with(4, &list, keys, &unlinked(8, 500));
+        let advice = nodes.advice(&list);
+        assert_has(&advice, "Look at the files");
+        assert_eq!(
+            advice.starts_with("If m3 came back empty: Stop"),
+            keys > 0,
+            "{advice}"
+        );
+    }
+}
+
+#[test]
+fn a_silent_replica_needs_a_second_look_only_until_it_is_marked() {
+    for (flags, needs_look) in [("slave", true), ("slave,fail", false)] {
+        let list = masters("master") + &line(4, flags, Some(3), "").replace(" 0 0 ", " 900 0 ");
+        let warnings = Nodes::of_masters(&list).examine(&list).diagnosis.warnings;
+        let said: String = warnings
+            .iter()
+            .map(|found| found.paragraph().in_drill())
+            .collect();
+        assert_eq!(said.contains("Look again after"), needs_look, "{said}");
+    }
+}
