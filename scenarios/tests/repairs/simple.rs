@@ -57,6 +57,7 @@ impl Outcome {
             return None;
         }
         for node in cluster.members() {
+            wait_for_replicas(cluster, node, case.at.patience_ms);
             cluster.restart(node);
             cluster.sleep(2000);
             keys::when_loaded(cluster, node);
@@ -75,6 +76,20 @@ impl Outcome {
             kept: writes.among(&keys),
             keys,
         }
+    }
+}
+
+/// As in any rolling restart. A replica that is still copying would take over without the keys.
+fn wait_for_replicas(cluster: &mut Cluster<'_>, master: usize, patience_ms: u64) {
+    let Some(id) = cluster.state_of(master).map(|state| state.id) else {
+        return;
+    };
+    for _ in 0..patience_ms / 1000 {
+        let mut states = cluster.nodes().filter_map(|node| cluster.state_of(node));
+        if states.all(|state| state.replica_of != Some(id) || state.in_sync) {
+            return;
+        }
+        cluster.sleep(1000);
     }
 }
 
