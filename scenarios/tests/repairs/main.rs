@@ -172,8 +172,7 @@ impl Suite {
         let server = server.map_or_else(String::new, |path| format!("REPAIR_SERVER={path} "));
         let mut surprises = String::new();
         for (Named { name, selection }, verdict) in self.cases.iter().zip(verdicts) {
-            let has_failed =
-                verdict.is_bad() || needs_all && matches!(verdict, Verdict::NoRepair(_));
+            let has_failed = verdict.is_bad() || needs_all && verdict.is_missed();
             let failure = has_failed.then(|| format!("{verdict:?}"));
             if let Some(surprise) = open.surprise(name, failure.as_deref()) {
                 let test = self.test;
@@ -208,7 +207,7 @@ fn repaired_share(by_verdict: &BTreeMap<Verdict, Vec<&str>>) -> f64 {
         let meant = by_verdict.iter().filter(|(verdict, _)| is_meant(verdict));
         meant.map(|(_, numbers)| numbers.len()).sum()
     };
-    let missed = count(|verdict| matches!(verdict, Verdict::NoRepair(_) | Verdict::TooLate));
+    let missed = count(|verdict| verdict.is_missed());
     let repaired = count(|verdict| *verdict == Verdict::Best);
     1.0 - missed as f64 / (missed + repaired).max(1) as f64
 }

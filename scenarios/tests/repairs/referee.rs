@@ -32,6 +32,10 @@ pub(crate) enum Verdict {
 use Verdict::{Best, NeedsNoRepair, NoRepair, NoWay, OnlyRepair, Skipped, TooLate, Worse, Wrong};
 
 impl Verdict {
+    pub(crate) const fn is_missed(self) -> bool {
+        matches!(self, TooLate | NoRepair(_))
+    }
+
     pub(crate) const fn is_bad(self) -> bool {
         matches!(self, Wrong(_) | Worse(_))
     }
@@ -119,7 +123,9 @@ fn verdict(case: &Case, followed: &Followed, story: &mut String) -> Verdict {
         by_writes(case, followed, &waited, &others)
     };
     let of_writes = match beside_ways(0) {
-        Worse(_) if !beside_ways(REACTION_MS).is_bad() => TooLate,
+        Worse(_) if matches!(beside_ways(REACTION_MS), Best | NeedsNoRepair | NoRepair(_)) => {
+            TooLate
+        }
         at_once => at_once,
     };
     of_writes.max(wrong_words(followed, &waited).map_or(of_writes, Wrong))
