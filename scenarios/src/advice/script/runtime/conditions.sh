@@ -80,13 +80,14 @@ forgot() {
 }
 # Of a line in CLUSTER NODES. A host name can have these words too.
 is_failing() { found '^[^ ]+ [^ ]+ [^ ]*(fail\??|noaddr)[, ]| disconnected'; }
-# A node that has returned may still have its FAIL mark, but no open ping.
+# A node that has returned may still have its FAIL mark, but no open ping. A
+# link to a dead node is connected too, for each attempt to connect.
 lost_contact() {
   table || return
   only "^$1"
-  ! found "^$1" || found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' ||
-    found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' ||
-    refute "$2 has returned."
+  found "^$1" && ! found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' || return 0
+  found ' [1-9][0-9]* [0-9]+ [0-9]+ conn' || refute "$2 has returned." || return
+  is_failing
 }
 sees_down() {
   lost_contact "$@" || return

@@ -35,11 +35,12 @@ same_node() {
 
 # preview STEP EARLIER NODE CONDITION [RESULT]: what --check does with a
 # condition that step EARLIER can change. A step that has its result is skipped.
+# It asks a few times, because the link to a dead node keeps changing its state.
 preview() {
   is_due "$1" || return 0
   if [ "$2" -gt "$finished" ]; then
     [ "${open##* }" = "$1" ] || open="${open:+$open, }$1"
-  elif holds "$3" "$4"; then
+  elif within 3 holds "$3" "$4"; then
     passes "$3" "$4"
   elif obstacle=$problem; [ -n "${5-}" ] && holds "$3" "$5"; then
     passes "$3" "$5"
