@@ -194,6 +194,8 @@ fn of_lines(lines: &[&SavedNode]) -> Option<SavedNode> {
             is_myself(line),
             is_reached(line),
             !line.slots.is_empty(),
+            // A list that has missed the last role of a dead node must not hide its copy from its shard.
+            !is_reached(line) && line.replica_of.is_some(),
             line.config_epoch,
             !line.flags.contains(NodeFlags::NOADDR),
         )
