@@ -78,8 +78,9 @@ impl Open {
             open.add_choice(imported, shard, choice);
         }
         open.files.extend(imported.may_have_last_copy());
+        // These are not worth another round by themselves, because their files are saved before their start.
         if !open.files.is_empty() {
-            open.files.extend(unseen_heirs(imported));
+            open.files.extend(imported.unseen_heirs());
         }
         open
     }
@@ -206,16 +207,6 @@ fn stop_of_wiped(imported: &Imported<'_>) -> Option<NextStep> {
         when: Some(sentence!("{} came back empty", Sentence::nodes(&masters))),
         ..NextStep::new("Stop that process until the outage is over. Its replicas would copy it")
     })
-}
-
-/// A look at these is not worth another round by itself, because their files are saved before their start.
-fn unseen_heirs(imported: &Imported<'_>) -> impl Iterator<Item = usize> {
-    let shards = imported.shards_at_stake().iter();
-    shards
-        .filter(|shard| shard.named.is_none())
-        .filter_map(|shard| shard.kept()?.copy)
-        .filter(|copy| copy.has_unseen_files() && imported.may_start(copy))
-        .map(|copy| copy.node)
 }
 
 /// A list shows a master that is frozen as failed, and its link as connected. Its files then lack what its memory has.

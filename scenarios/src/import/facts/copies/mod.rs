@@ -239,9 +239,10 @@ impl Imported<'_> {
         (0..self.nodes.len()).filter(move |node| is_foreign(&self.nodes[*node]) == Some(true))
     }
 
-    /// Those whose files must be seen before the keys of a shard are given up.
+    /// Those whose files must be seen before the keys of a shard are given up, or left to files that nobody has seen.
     pub(crate) fn may_have_last_copy(&self) -> Vec<usize> {
-        if !self.lost_shards().iter().any(Shard::has_no_key) {
+        if !self.lost_shards().iter().any(Shard::has_no_key) && self.unseen_heirs().next().is_none()
+        {
             return Vec::new();
         }
         let unseen = self.unplaced().filter(|node| {
@@ -249,6 +250,16 @@ impl Imported<'_> {
             !named.lacks_id && seen::latest_look(self.known, named.node.id).is_none()
         });
         unseen.collect()
+    }
+
+    /// The stopped nodes with the only copy of their shard, whose files nobody has seen.
+    pub(crate) fn unseen_heirs(&self) -> impl Iterator<Item = usize> {
+        let shards = self.shards_at_stake().iter();
+        shards
+            .filter(|shard| shard.named.is_none())
+            .filter_map(|shard| shard.kept()?.copy)
+            .filter(|copy| copy.has_unseen_files() && self.may_start(copy))
+            .map(|copy| copy.node)
     }
 
     pub(crate) fn restarted_shards(&self) -> &[Shard] {
