@@ -267,6 +267,9 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     // The checks before its start would fail after its election.
     let is_by_hand = elected.is_empty() && may_start_by_hand(layout, restores);
     change.on_each(elected, [Act::until_master()]);
+    for heir in heirs() {
+        restore_appendonly(layout, heir, &mut change);
+    }
     let before_release = if all.has_gaps {
         Act::until_in_sync()
     } else {
@@ -274,9 +277,6 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
         change.on_each(names, [Act::until_serving()]);
         Act::until_serving()
     };
-    for heir in heirs() {
-        restore_appendonly(layout, heir, &mut change);
-    }
     change.on_each(rivals(layout, restores), [before_release, bar("no")]);
     for heir in heirs() {
         let name = layout.name(heir.node);
@@ -303,7 +303,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.with_precautions()
 }
 
-/// The rewrite can take minutes, so it comes after the end of the outage.
+/// The rewrite can take minutes, so it comes after the promotions. It must not depend on the cluster coming up.
 fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
     let name = layout.name(heir.node);
     match heir.appendonly {
