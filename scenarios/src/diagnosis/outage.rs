@@ -50,7 +50,7 @@ impl Unless {
             Self::Election => "an election is still running",
             Self::OneView => "the list is that of a node which is cut off or out of date",
             Self::ProcessContinues => "a paused process continues",
-            Self::StartEnds => "a master ends loading its files",
+            Self::StartEnds => "a node ends loading its data",
             Self::Gossip => "gossip brings a forgotten node back, which takes a minute",
             Self::Sync => "a replica gets in sync again",
             Self::Migration => "a spare replica migrates from another master",

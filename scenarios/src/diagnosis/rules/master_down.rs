@@ -44,6 +44,9 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
             Ok(Some(Obstacle::ReplicasLost)) if state.replicas_of(master).any(hangs) => {
                 "no replica of it answers".into()
             }
+            Ok(Some(Obstacle::ReplicasLost)) if has_loading_replica(imported, master) => {
+                "a replica of it is still loading".into()
+            }
             Ok(Some(obstacle)) => no_takeover(&obstacle, name),
             Ok(None) | Err(_) => "no replica has taken over".into(),
         };
@@ -81,6 +84,12 @@ pub(super) fn seems_dead(imported: &Imported<'_>, master: usize) -> bool {
     imported.state.members[master].process == Ok(Process::Down) && !imported.is_displaced(master)
 }
 
+/// It answers no ping on the cluster bus until it has loaded, so the lists have it as failed.
+fn has_loading_replica(imported: &Imported<'_>, master: usize) -> bool {
+    let mut replicas = imported.state.replicas_of(master);
+    replicas.any(|replica| is_loading(&imported.nodes[replica], imported.known))
+}
+
 fn may_be_replaced(state: &State, master: usize) -> bool {
     !matches!(state.takeover(master), Ok(Err(_)))
 }
@@ -102,9 +111,11 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
     // The other nodes hear of it again from a replica that still knows it.
     let may_return =
         is_forgotten(&nodes[master], nodes, known) && !state.candidates(master).is_empty();
+    let mut replicas = state.replicas_of(master).map(|replica| &nodes[replica]);
+    let may_have_replica = replicas.any(|named| named.is_lost && is_doubtful(named));
     let all = [
         (
-            !has_asked_a_master && imported.lost_masters().any(is_doubtful),
+            !has_asked_a_master && (may_have_replica || imported.lost_masters().any(is_doubtful)),
             Unless::OneView,
         ),
         (may_be_replaced(state, master), Unless::Election),
@@ -118,7 +129,8 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
         (
             imported
                 .lost_masters()
-                .any(|named| is_loading(named, known)),
+                .any(|named| is_loading(named, known))
+                || has_loading_replica(imported, master),
             Unless::StartEnds,
         ),
         (

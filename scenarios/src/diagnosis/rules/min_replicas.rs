@@ -111,8 +111,14 @@ fn exception(state: &State, master: usize) -> Option<Unless> {
             .then_some(Unless::Migration),
         own => may_do(own).then_some(Unless::Sync),
     };
-    let is_uncounted = state.members[master].seen.good_replicas.is_none();
-    by_listed.or((is_uncounted && lacks_replicas(state, master)).then_some(Unless::UnlistedReplica))
+    // Only the master's own count settles it.
+    if by_listed.is_some() || state.members[master].seen.good_replicas.is_some() {
+        by_listed
+    } else if may_do(state.replicas_of(master).count()) {
+        Some(Unless::OneView)
+    } else {
+        lacks_replicas(state, master).then_some(Unless::UnlistedReplica)
+    }
 }
 
 /// For an outage without a tried repair.
