@@ -24,7 +24,7 @@ pub(crate) struct Answer {
     /// The nodes whose files it asks for.
     pub(crate) files_of: Vec<String>,
     asks_nodes: bool,
-    /// It has found no outage, and its next step is to let redrill ask the nodes.
+    /// It has no repair, and its next step is to let redrill ask the nodes.
     pub(crate) looks_again: bool,
     pub(crate) asks_for_unlisted: bool,
     /// Whether its last step is to come back.
@@ -145,7 +145,8 @@ impl Answer {
             inquiry,
             ..
         } = examined;
-        let looks_again = shown.is_empty() && sends_to_nodes(&diagnosis);
+        let looks_again = shown.is_empty() && sends_to_nodes(&diagnosis)
+            || matches!(&steps[..], [Step::ByHand(text), ..] if text == "Let redrill ask all nodes.");
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let placeholders = nodes.clone().filter(|node| node.get("id").is_none());

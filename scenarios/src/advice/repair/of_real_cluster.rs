@@ -186,9 +186,16 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         ..known.ask_all("Let redrill ask all nodes")
     });
     if way.remedies.is_empty() && way.failure.is_none() && !repairs_slots {
-        let mut steps = without_script(imported);
-        steps.extend(ask_all);
-        return steps;
+        return match (without_script(imported), ask_all) {
+            (Some(steps), ask_all) => steps.into_iter().chain(ask_all).collect(),
+            (None, Some(ask_all)) => vec![NextStep {
+                when: None,
+                ..ask_all
+            }],
+            (None, None) => vec![NextStep::new(
+                "redrill has found no commands that repair this",
+            )],
+        };
     }
     let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
     let of_replicas = if way.remedies.is_empty() {
@@ -209,7 +216,7 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         .collect()
 }
 
-fn without_script(imported: &Imported<'_>) -> Vec<NextStep> {
+fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
     let words = master_hangs::way_out(imported)
         .or_else(|| unowned_slots::obstacle(imported))
         .or_else(|| min_replicas::way_out(&imported.state));
@@ -217,18 +224,14 @@ fn without_script(imported: &Imported<'_>) -> Vec<NextStep> {
         .map(NextStep::new)
         .or_else(|| open_slots::way_out(imported))
     {
-        return vec![step];
+        return Some(vec![step]);
     }
     if imported.nodes.len() > MOST_NODES {
-        return vec![NextStep::new(sentence!(
+        return Some(vec![NextStep::new(sentence!(
             "redrill tries no repairs for more than {MOST_NODES} nodes"
-        ))];
+        ))]);
     }
-    start_of_idle_masters(imported).unwrap_or_else(|| {
-        vec![NextStep::new(
-            "redrill has found no commands that repair this",
-        )]
-    })
+    start_of_idle_masters(imported)
 }
 
 /// Their `nodes.conf` may have slots that no running node knows of, and no running node has a key that they could overwrite.
