@@ -199,7 +199,12 @@ impl<'a, 'c> Operator<'a, 'c> {
             self.add_addresses(&forgotten);
             return true;
         }
-        if !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
+        let mut repairs = answer.repairs();
+        let is_wiped = answer
+            .step_with("came back without its nodes.conf")
+            .is_some()
+            && !repairs.any(|repair| answer.fits(repair, self.cluster, can_start));
+        if is_wiped || !answer.is_possible(self.cluster, can_start) || answer.asks_for_look() {
             self.look(answer);
             return true;
         }
