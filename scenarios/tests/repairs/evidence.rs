@@ -90,6 +90,8 @@ fn live(
     text: &mut String,
 ) -> RealCluster {
     let asked = cluster.last_address(asked).unwrap().to_string();
+    // That node is asked again, and its later list counts.
+    text.clear();
     let mut connections = Connections { cluster, text };
     known
         .with_given(given, &mut connections)
