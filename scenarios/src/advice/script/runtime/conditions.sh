@@ -80,14 +80,19 @@ forgot() {
 }
 # Of a line in CLUSTER NODES. A host name can have these words too.
 is_failing() { found '^[^ ]+ [^ ]+ [^ ]*(fail\??|noaddr)[, ]| disconnected'; }
-# A node that has returned may still have its FAIL mark, but no open ping. A
-# link to a dead node is connected too, for each attempt to connect.
+# A node that has returned may still have its FAIL mark, but no open ping. The
+# link to a dead node is connected too during each attempt, so only a new pong
+# ends the wait.
 lost_contact() {
   table || return
   only "^$1"
   found "^$1" && ! found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' || return 0
-  found ' [1-9][0-9]* [0-9]+ [0-9]+ conn' || refute "$2 has returned." || return
-  is_failing
+  ! found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' || return 0
+  earlier_pong=${pong-}
+  pong=$node/$1/$(printf '%s\n' "$reply" | cut -d ' ' -f 6)
+  reply="its link to $2 is up"
+  [ "${earlier_pong%/*}" = "$node/$1" ] && [ "$earlier_pong" != "$pong" ] &&
+    refute "$2 has returned."
 }
 sees_down() {
   lost_contact "$@" || return
