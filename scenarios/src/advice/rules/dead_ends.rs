@@ -12,7 +12,7 @@ use rustc_hash::FxHashSet;
 use super::configure::{set, set_masterauth};
 use super::moves::{self, Mover, Seat};
 use super::promotions::{Failover, keys_are_on};
-use super::restore::Restores;
+use super::restore::{Fate, Restores};
 use crate::advice::change::act::{Kept, Setting};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::pod_act::PodAct;
@@ -60,7 +60,21 @@ impl Situation<'_> {
             .chain(settings)
             .flatten()
             .filter(|change| self.layout.operations.has_config() || !change.needs_config())
+            .filter(|change| !self.needs_stranger(change))
             .collect()
+    }
+
+    /// The node at the address of a master is stopped while a replica replaces that master. In our run, it is not.
+    fn needs_stranger(&self, change: &Change) -> bool {
+        let shards = self.restores.iter().flat_map(|restores| &restores.shards);
+        let mut displaced = shards.filter(|restore| {
+            matches!(restore.fate, Fate::Displaced { .. }) && restore.successor().is_some()
+        });
+        displaced.any(|restore| {
+            change
+                .acts()
+                .any(|(node, _)| node == self.layout.name(restore.master))
+        })
     }
 
     pub(crate) fn name(&self, node: u16) -> &str {

@@ -117,7 +117,7 @@ impl Restore {
             .is_some_and(|heir| heir.node == node && heir.start.is_some())
     }
 
-    fn successor(&self) -> Option<&Heir> {
+    pub(super) fn successor(&self) -> Option<&Heir> {
         self.heir.as_ref().filter(|heir| heir.node != self.master)
     }
 }
