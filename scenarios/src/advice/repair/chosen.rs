@@ -3,6 +3,7 @@
 //! There is one way. No evidence shows whether a node can start, so we expect that it can, until `--gone` says otherwise.
 
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
+use redrill_sim::judge::cluster_state::Unfit;
 
 use super::inquiry::ask_with;
 use crate::advice::change::Work;
@@ -172,7 +173,12 @@ impl<'a> Chosen<'a> {
         let stopped = others()
             .filter(|copy| imported.may_start(copy) || copy.is_master() && shard.has_restarted);
         let rivals = imported.state.replicas_of(shard.master).filter(|replica| {
-            let is_unfit = matches!(imported.state.members[*replica].unfit(), Ok(Some(_)));
+            // One that only lacks the FAIL mark of its master can get that during the repair.
+            let is_barred = matches!(
+                imported.state.members[*replica].unfit(),
+                Ok(Some(Unfit::Barred(_)))
+            );
+            let is_unfit = is_barred || imported.nodes[*replica].is_outside_its_shard();
             !(is_heir(*replica) || imported.nodes[*replica].is_lost || is_unfit || is_settled)
         });
         let find = |node: usize| self.in_layout(layout, node);
