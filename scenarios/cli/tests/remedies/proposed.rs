@@ -776,3 +776,15 @@ fn a_silent_replica_needs_a_second_look_only_until_it_is_marked() {
         assert_eq!(said.contains("Look again after"), needs_look, "{said}");
     }
 }
+
+#[test]
+fn the_files_of_a_replica_are_saved_before_its_running_master_is_stopped_for_it() {
+    let list = masters("master") + &line(4, "slave,fail", Some(3), "");
+    let restarted = "server_time_usec:1000000000 uptime_in_seconds:50 loading:0";
+    let mut nodes = Nodes::of_masters(&list).with(3, &list, 0, restarted);
+    nodes.looks = format!(
+        "redrill-files {} at=1000 snapshot-keys=100 snapshot-time=900 end\n",
+        id(4)
+    );
+    assert_in_order(&nodes.advice(&list), &["Copy the files of r3", "Stop m3"]);
+}

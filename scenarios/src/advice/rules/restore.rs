@@ -293,6 +293,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
     for restore in restores {
+        add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
     }
     change.remarks.extend(lasting_bars(layout, restores));
@@ -318,13 +319,13 @@ fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
     }
 }
 
-fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
+/// The saves that cannot wait for the end of the repair.
+fn add_saves(layout: &Layout, restore: &Restore, change: &mut Change) {
     let name = |node: &usize| layout.name(*node).to_owned();
-    let (running, down): (Vec<usize>, Vec<usize>) =
-        restore.at_risk.iter().partition(|node| layout.runs(**node));
+    let running = restore.at_risk.iter().filter(|node| layout.runs(**node));
     let heir = restore.heir.as_ref().map(|heir| layout.name(heir.node));
     // A node refuses `SAVE` while it loads, and that of an empty one would replace its snapshot.
-    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running.iter().partition(|node| {
+    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running.partition(|node| {
         restore.loading.contains(node) || restore.empty.contains(node) || restore.starts(**node)
     });
     change.save_before(heir, Chore::of(Kind::SaveFiles, in_files.iter().map(name)));
@@ -332,6 +333,22 @@ fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
         heir,
         Chore::of(Kind::SaveMemory, in_memory.iter().map(name)),
     );
+    // A replica that we have not seen can migrate to a master that serves, and win the election after its stop.
+    let exposed = restore.successor().filter(|heir| {
+        matches!(restore.fate, Fate::Restarted { .. })
+            && heir.start.is_some()
+            && !restore.at_risk.contains(&heir.node)
+    });
+    change.save_before(
+        None,
+        Chore::of(Kind::SaveFiles, exposed.map(|heir| name(&heir.node))),
+    );
+}
+
+fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
+    let name = |node: &usize| layout.name(*node).to_owned();
+    let mut down = restore.at_risk.clone();
+    down.retain(|node| !layout.runs(*node));
     let (stakes, master) = (&mut change.stakes, name(&restore.master));
     stakes.files.extend(down.iter().map(name));
     stakes.must_not_run.extend(restore.stopped.iter().map(name));
