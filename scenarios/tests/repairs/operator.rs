@@ -254,6 +254,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         } else {
             Keys::new()
         };
+        let mut has_acted = answer.step_with("Start ").is_some();
         for step in steps {
             match step {
                 Step::ByHand(text) if answer.holds_running_node(text, self.cluster) => {
@@ -264,7 +265,9 @@ impl<'a, 'c> Operator<'a, 'c> {
                     if !answer.fits(repair, self.cluster, &self.case.at.can_start) => {}
                 Step::Script(repair) => {
                     self.did.scripts += 1;
-                    self.did.has_stopped = self.paste(answer, repair, &needed).has_stopped;
+                    let pasted = self.paste(answer, repair, &needed);
+                    has_acted |= !pasted.changes.is_empty();
+                    self.did.has_stopped = pasted.has_stopped;
                     if self.did.has_stopped {
                         let looked_ms = self.broken.past.looked_ms;
                         if self.cluster.has_lost_or_gained_node_since(looked_ms) {
@@ -276,8 +279,8 @@ impl<'a, 'c> Operator<'a, 'c> {
                 }
             }
         }
-        if has_scripts {
-            self.script_rounds += 1;
+        self.script_rounds += usize::from(has_scripts);
+        if has_acted {
             self.check_kept(&needed, "a script overwrites a copy without a confirmation");
         }
         true
