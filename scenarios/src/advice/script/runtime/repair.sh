@@ -40,7 +40,8 @@ preview() {
   is_due "$1" || return 0
   if [ "$2" -gt "$finished" ]; then
     [ "${open##* }" = "$1" ] || open="${open:+$open, }$1"
-  elif within 3 holds "$3" "$4"; then
+  elif holds "$3" "$4" ||
+    { [ "$outcome" = 1 ] && within 3 holds "$3" "$4"; }; then
     passes "$3" "$4"
   elif obstacle=$problem; [ -n "${5-}" ] && holds "$3" "$5"; then
     passes "$3" "$5"
