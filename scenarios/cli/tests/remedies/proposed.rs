@@ -633,10 +633,10 @@ fn a_master_is_replaced_only_if_it_has_not_run_since_the_list() {
         .script(&list)
     };
     let check = format!("not_heard_since {} 192.0.2.3:6379 999000", id(3));
-    assert_in_order(
-        &keeping(4),
-        &["has loading:0", &check, "try CLUSTER FAILOVER"],
-    );
+    let script = keeping(4);
+    let (before, after) = script.split_once("Start 192.0.2.4").unwrap();
+    assert_has(before, &check);
+    assert_in_order(after, &["has loading:0", &check, "try CLUSTER FAILOVER"]);
     assert!(!keeping(3).contains(&check));
 }
 

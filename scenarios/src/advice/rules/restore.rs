@@ -155,7 +155,7 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
         }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
-    // A start can take minutes, so this comes after it.
+    // A start can take minutes, so we ask this after it too.
     for fact in restores
         .iter()
         .filter_map(|restore| has_not_run(layout, restore))
@@ -201,6 +201,7 @@ fn start(layout: &Layout, restore: &Restore, heir: &Heir, work: &Work, change: &
     for fact in still_owns(layout, restore.master)
         .into_iter()
         .chain(is_down)
+        .chain(has_not_run(layout, restore))
     {
         change.on_each(witness(layout), [Act::Wait(fact)]);
     }
