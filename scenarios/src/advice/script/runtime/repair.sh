@@ -41,7 +41,7 @@ preview() {
   if [ "$2" -gt "$finished" ]; then
     [ "${open##* }" = "$1" ] || open="${open:+$open, }$1"
   elif holds "$3" "$4" ||
-    { [ "$outcome" = 1 ] && within 3 holds "$3" "$4"; }; then
+    { [ "$outcome" = 1 ] && [ -z "$final" ] && within 3 holds "$3" "$4"; }; then
     passes "$3" "$4"
   elif obstacle=$problem; [ -n "${5-}" ] && holds "$3" "$5"; then
     passes "$3" "$5"
