@@ -788,3 +788,18 @@ fn the_files_of_a_replica_are_saved_before_its_running_master_is_stopped_for_it(
     );
     assert_in_order(&nodes.advice(&list), &["Copy the files of r3", "Stop m3"]);
 }
+
+#[test]
+fn a_running_replica_is_saved_before_the_start_of_any_master() {
+    let list = masters("master,fail").replace("master - 0 0 2", "master,fail - 0 0 2")
+        + &line(4, "slave", Some(3), "");
+    let mut nodes =
+        Nodes::default()
+            .with(1, &list, 1000, "")
+            .with(4, &list, 900, &unlinked(8, 500));
+    nodes.keep = vec![id(2), id(3)];
+    assert_in_order(
+        &nodes.script(&list),
+        &["Save the data of the replica 192.0.2.4", "Start 192.0.2.2"],
+    );
+}

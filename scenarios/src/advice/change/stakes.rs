@@ -103,11 +103,22 @@ impl Act {
 }
 
 impl Change {
+    fn starts(&self, node: &str) -> bool {
+        self.tasks.iter().any(|task| task.has(node, Act::is_start))
+    }
+
+    /// One start can bring up a whole host, so it counts as the start of all nodes.
+    fn first_start(&self) -> Option<usize> {
+        let mut tasks = self.tasks.iter();
+        tasks.position(|task| task.acts.iter().any(Act::is_start))
+    }
+
     /// Puts the save of running nodes right before the start of `heir`. One that runs may be elected or found after the act
     /// of any node, so the save then comes before the first one.
     pub(crate) fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
         let tasks = || self.tasks.iter();
-        let start = heir.and_then(|heir| tasks().position(|task| task.has(heir, Act::is_start)));
+        let is_started = heir.is_some_and(|heir| self.starts(heir));
+        let start = if is_started { self.first_start() } else { None };
         let awaits_heir = |task: &Task| heir.is_some_and(|heir| task.has(heir, Act::awaits_master));
         let first = || tasks().position(|task| task.may_overwrite() || awaits_heir(task));
         let place = start.or_else(first).unwrap_or(BEGINNING);
@@ -142,13 +153,11 @@ impl Change {
             .splice(place..place, Task::of_chores(new, confirms));
     }
 
-    /// Saves the files of all nodes that it starts before the first start, which can bring up a whole host. Returns the others.
+    /// Saves the files of all nodes that it starts. Returns the others.
     fn save_before_starts(&mut self, nodes: IndexSet<String>) -> IndexSet<String> {
-        let is_started =
-            |node: &String| self.tasks.iter().any(|task| task.has(node, Act::is_start));
-        let (started, others): (IndexSet<_>, IndexSet<_>) = nodes.into_iter().partition(is_started);
-        let mut tasks = self.tasks.iter();
-        if let Some(first) = tasks.position(|task| task.acts.iter().any(Act::is_start)) {
+        let (started, others): (IndexSet<_>, IndexSet<_>) =
+            nodes.into_iter().partition(|node| self.starts(node));
+        if let Some(first) = self.first_start() {
             let save = Chore::of(Kind::SaveFiles, started);
             self.insert_chores(first, save.into_iter().collect(), true);
         }
