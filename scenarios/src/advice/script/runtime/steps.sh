@@ -65,7 +65,7 @@ compare_keys() {
   if [ $# = 0 ]; then
     reply="It is empty. If it has a snapshot, it may have ignored that because\
  of appendonly yes. Start no other node of its shard, and keep what you have\
- saved. If it had no data on disk, set ACCEPT_EMPTY=yes."
+ saved. If none of them has data on disk, set ACCEPT_EMPTY=yes."
     is_filled || [ "$removed" -gt 0 ]
     return
   fi
