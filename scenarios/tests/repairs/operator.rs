@@ -266,7 +266,7 @@ impl<'a, 'c> Operator<'a, 'c> {
                 Step::Script(repair) => {
                     self.did.scripts += 1;
                     let pasted = self.paste(answer, repair, &needed);
-                    has_acted |= !pasted.changes.is_empty();
+                    has_acted |= !pasted.has_stopped || !pasted.changes.is_empty();
                     self.did.has_stopped = pasted.has_stopped;
                     if self.did.has_stopped {
                         let looked_ms = self.broken.past.looked_ms;
@@ -386,7 +386,9 @@ impl<'a, 'c> Operator<'a, 'c> {
             && pasted.output.contains("ACCEPT_EMPTY")
             && self.is_really_empty(&pasted, needed)
         {
+            let earlier = pasted.changes;
             pasted = self.run(answer, repair, "ACCEPT_EMPTY=yes");
+            pasted.changes.extend(earlier);
         }
         if !checked.changes.is_empty() {
             self.did.breach = Some("--check changes the cluster");

@@ -213,7 +213,9 @@ fn by_writes(case: &Case, followed: &Followed, waited: &Waited, others: &[Outcom
         };
         return match has_simple_repair {
             // The operator holds the nodes as told, and never makes the choice.
-            true if did.is_undecided && did.scripts == 0 => NoRepair(why),
+            true if waited.outcome.is_up && did.is_undecided && did.scripts == 0 => {
+                NoRepair("no copy is chosen, and the hold prevents a recovery")
+            }
             true if waited.outcome.is_up => Worse("the repair breaks a cluster that recovers"),
             true => NoRepair(why),
             false => NoWay(why),
