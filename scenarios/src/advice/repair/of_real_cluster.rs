@@ -192,9 +192,10 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
                 when: None,
                 ..ask_all
             }],
-            (None, None) => vec![NextStep::new(
-                "redrill has found no commands that repair this",
-            )],
+            (None, None) => without_way(
+                imported,
+                NextStep::new("redrill has found no commands that repair this"),
+            ),
         };
     }
     let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
@@ -204,16 +205,32 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         None
     };
     let own = [
-        way.failure.clone(),
         are_slots_left.then(|| NextStep::new(SLOTS_ARE_LEFT)),
         of_replicas.map(NextStep::new),
     ];
     let otherwise = way.otherwise.iter().cloned().chain(moved::if_so(imported));
-    own.into_iter()
-        .flatten()
+    let failure = way
+        .failure
+        .iter()
+        .flat_map(|why| without_way(imported, why.clone()));
+    failure
+        .chain(own.into_iter().flatten())
         .chain(otherwise)
         .chain(ask_all)
         .collect()
+}
+
+/// Whatever the operator tries instead must not overwrite the files of a stopped node.
+fn without_way(imported: &Imported<'_>, why: NextStep) -> Vec<NextStep> {
+    let copies = imported
+        .shards_at_stake()
+        .iter()
+        .flat_map(|shard| &shard.copies);
+    let stopped = copies.filter(|copy| copy.can_serve() && imported.may_start(copy));
+    let names = imported.names(stopped.map(|copy| copy.node));
+    let mut steps = Chore::steps(&[Kind::SaveFiles], &names, imported);
+    steps.push(why);
+    steps
 }
 
 fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
