@@ -5,7 +5,7 @@ use std::path::Path;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
-use super::chosen;
+use super::chosen::{self, Chosen};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::phrases::some_of;
@@ -312,8 +312,16 @@ impl Inquiry {
         steps.extend(missing.map(|missing| open.step_for(missing, imported)));
         steps.extend(open.by_hand.clone());
         let first = if steps.is_empty() {
-            save_unlisted(imported)
-                .into_iter()
+            // Otherwise the repair has this step.
+            let seeks_master =
+                Chosen::of(imported).is_some_and(|chosen| chosen.condition().is_some());
+            let stop = if seeks_master {
+                stop_of_wiped(imported)
+            } else {
+                None
+            };
+            stop.into_iter()
+                .chain(save_unlisted(imported))
                 .chain(unowned_slots::if_forgotten(imported))
                 .collect()
         } else {
