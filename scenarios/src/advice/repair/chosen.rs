@@ -151,7 +151,10 @@ impl<'a> Chosen<'a> {
         let gives_up = heir.as_ref().is_none_or(|heir| !heir.may_have_keys);
         let mut at_risk = kept.at_risk.clone();
         if gives_up {
-            at_risk.extend(imported.unplaced().chain(imported.of_foreign_history()));
+            at_risk.extend(imported.unplaced());
+        }
+        if gives_up || kept.copy.as_ref().is_some_and(ShardCopy::has_unseen_files) {
+            at_risk.extend(imported.of_foreign_history());
         }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
         // An heir that has moved is found, and not started.
