@@ -90,11 +90,14 @@ impl<'a> Hands<'a> {
             self.save_unlisted(cluster, answer, text);
         }
         for (before, after, work) in PHRASES {
-            let rest = text.split_once(before).map(|(_, rest)| rest);
-            let Some((names, _)) = rest.and_then(|rest| rest.split_once(after)) else {
-                continue;
-            };
-            for node in answer.named_in(names, cluster) {
+            let lists = text
+                .split(before)
+                .skip(1)
+                .filter_map(|rest| rest.split_once(after));
+            let nodes: Vec<usize> = lists
+                .flat_map(|(names, _)| answer.named_in(names, cluster))
+                .collect();
+            for node in nodes {
                 self.work_on(cluster, node, work, text);
             }
         }
