@@ -85,6 +85,12 @@ impl<'a> Hands<'a> {
             .unwrap_or_default()
     }
 
+    /// The keys of all nodes.
+    pub(crate) fn copies(&self, cluster: &mut Cluster<'_>) -> Keys {
+        let nodes = cluster.nodes();
+        nodes.flat_map(|node| self.copy(cluster, node)).collect()
+    }
+
     pub(crate) fn obey(&mut self, cluster: &mut Cluster<'_>, answer: &Answer, text: &str) {
         if text.contains("each stopped node that is not in the table") {
             self.save_unlisted(cluster, answer, text);

@@ -295,7 +295,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         if self.cluster.comes_up(self.case.at.patience_ms) && !self.did.has_stopped {
             safe.extend(keys::copies(self.cluster).anywhere);
         } else {
-            safe.extend(self.copies());
+            safe.extend(self.hands.copies(self.cluster));
         }
         if !needed.is_subset(&safe) {
             safe.extend(self.lost_at_once());
@@ -312,27 +312,16 @@ impl<'a, 'c> Operator<'a, 'c> {
         let [before, after] = [0, REACTION_MS].map(|ms| {
             self.broken.past.repeat(self.case, |cluster| {
                 cluster.sleep(ms);
-                let nodes = cluster.nodes();
-                nodes
-                    .flat_map(|node| self.hands.copy(cluster, node))
-                    .collect::<Keys>()
+                self.hands.copies(cluster)
             })
         });
         &before - &after
     }
 
-    /// The keys of all nodes.
-    fn copies(&mut self) -> Keys {
-        let nodes = self.cluster.nodes();
-        nodes
-            .flat_map(|node| self.hands.copy(self.cluster, node))
-            .collect()
-    }
-
     /// The writes that have a copy. Those whose slot has been served without them are stale.
     fn at_stake(&mut self) -> Keys {
         let served = keys::copies(self.cluster).with_owner;
-        let mut all = self.copies();
+        let mut all = self.hands.copies(self.cluster);
         all.retain(|key| {
             let has_owner = keys::owner(self.cluster, keys::slot(key)).is_some();
             self.broken.past.writes.counts(key) && (!has_owner || served.contains(key))
