@@ -113,8 +113,8 @@ impl Change {
         tasks.position(|task| task.acts.iter().any(Act::is_start))
     }
 
-    /// Puts the save of running nodes right before the start of `heir`. One that runs may be elected or found after the act
-    /// of any node, so the save then comes before the first one.
+    /// Puts the save of running nodes before the first start, if the change starts `heir`. An heir that runs may be elected
+    /// or found after the act of any node, so the save then comes before the first act.
     pub(crate) fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
         let tasks = || self.tasks.iter();
         let is_started = heir.is_some_and(|heir| self.starts(heir));

@@ -136,7 +136,7 @@ fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {
     acts
 }
 
-/// Waits until the real node shows that shard.
+/// Waits until a former master follows the master that the drill assumes for it.
 fn confirm_shard(layout: &Layout, node: usize, change: &mut Change) {
     let Some(master) = layout.nodes()[node]
         .replica_of

@@ -239,7 +239,7 @@ impl Imported<'_> {
         (0..self.nodes.len()).filter(move |node| is_foreign(&self.nodes[*node]) == Some(true))
     }
 
-    /// Those whose files must be seen before the keys of a shard are given up, or left to files that nobody has seen.
+    /// The dead nodes of unknown shards that need a look. We ask for it if a shard has no key, or if its only copy may be empty.
     pub(crate) fn may_have_last_copy(&self) -> Vec<usize> {
         if !self.lost_shards().iter().any(Shard::has_no_key) && self.unseen_heirs().next().is_none()
         {
@@ -252,7 +252,7 @@ impl Imported<'_> {
         unseen.collect()
     }
 
-    /// The stopped nodes with the only copy of their shard, whose files nobody has seen.
+    /// The stopped nodes that have the only copy of their shard, if the input has no look at their files.
     pub(crate) fn unseen_heirs(&self) -> impl Iterator<Item = usize> {
         let shards = self.shards_at_stake().iter();
         shards
