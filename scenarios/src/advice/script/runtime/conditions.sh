@@ -80,14 +80,17 @@ forgot() {
 }
 # Of a line in CLUSTER NODES. A host name can have these words too.
 is_failing() { found '^[^ ]+ [^ ]+ [^ ]*(fail\??|noaddr)[, ]| disconnected'; }
-# A node that has returned may still have its FAIL mark, but no open ping. The
-# link to a dead node is connected too during each attempt, so only a new pong
-# ends the wait.
+# A node that has returned may still have its FAIL mark, but no open ping.
+is_silent() {
+  found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' ||
+    found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn'
+}
+# The link to a dead node is connected too during each attempt, so only a new
+# pong ends the wait.
 lost_contact() {
   table || return
   only "^$1"
-  found "^$1" && ! found '^[^ ]+ [^ ]+ [^ ]*noaddr| disconnected' || return 0
-  ! found ' [^ ]*fail[^ ]* [^ ]+ [1-9][0-9]* [0-9]+ [0-9]+ conn' || return 0
+  found "^$1" && ! is_silent || return 0
   earlier_pong=${pong-}
   pong=$node/$1/$(printf '%s\n' "$reply" | cut -d ' ' -f 6)
   reply="its link to $2 is up"
@@ -119,7 +122,7 @@ owners_of() {
 }
 owner_is_gone() {
   owners_of "$1" || return
-  found '^no owner| myself,' || is_failing
+  found '^no owner| myself,' || is_silent
 }
 owner_runs() { owners_of "$1" || return; ! found '^no owner' && ! is_failing; }
 owns() {
