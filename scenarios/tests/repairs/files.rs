@@ -93,7 +93,8 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
     let slot = own
         .slots
         .first()
-        .map(|range| format!("slot={}", range.first));
+        .map(|range| format!("slot={}", range.first))
+        .or_else(|| master_slot(&list));
     Some(Files {
         id: own.id,
         keys,
@@ -104,6 +105,14 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
             slot.unwrap_or_default()
         ),
     })
+}
+
+fn master_slot(list: &str) -> Option<String> {
+    let own = list.lines().find(|line| line.contains(" myself,"))?;
+    let master = own.split(' ').nth(3)?;
+    let line = list.lines().find(|line| line.starts_with(master))?;
+    let slot = line.split(' ').nth(8)?.split('-').next()?;
+    Some(format!("master-slot={slot}"))
 }
 
 /// A master that has loaded a snapshot continues its history under a new id.

@@ -44,9 +44,14 @@ pub(crate) fn find(known: &RealCluster) -> Vec<FormerMaster<'_>> {
         .collect()
 }
 
+fn slot_in_files(known: &RealCluster, node: &SavedNode) -> Option<redrill_node::Slot> {
+    let look = latest_look(known, node.id)?;
+    look.slot.or(look.master_slot)
+}
+
 /// Its replicas have ended before they heard of the failover.
 fn is_seen_with_dead_replicas(known: &RealCluster, node: &SavedNode) -> bool {
-    let old_slot = latest_look(known, node.id).and_then(|look| look.slot);
+    let old_slot = slot_in_files(known, node);
     let is_owned = |slot| known.nodes.iter().any(|owner| owner.slots.contains(slot));
     let mut replicas = known
         .nodes
@@ -80,7 +85,7 @@ fn add_to_shard<'a>(
     shards: &mut [Shard<'a>],
 ) -> Option<FormerMaster<'a>> {
     let most_replicas = shards.iter().map(|shard| shard.replicas).max()?;
-    let old_slot = latest_look(known, node.id).and_then(|look| look.slot);
+    let old_slot = slot_in_files(known, node);
     let is_own = |shard: &Shard<'_>| {
         node.shard_id.is_some() && node.shard_id == shard.master.shard_id
             || old_slot.is_some_and(|slot| shard.master.slots.contains(slot))

@@ -24,6 +24,8 @@ pub(crate) struct Look {
     pub(crate) at_s: u64,
     /// The first one that it owns by its `nodes.conf`. That shows the shard of a former master.
     pub(crate) slot: Option<Slot>,
+    /// The first one of its master. It may have become a replica without telling any node that still runs.
+    pub(crate) master_slot: Option<Slot>,
     pub(crate) snapshot: Option<Result<Snapshot, Unreadable>>,
     pub(crate) append_only: Option<Result<AppendOnlyFile, Unreadable>>,
 }
@@ -64,6 +66,11 @@ struct Fields<'a>(FxHashMap<&'a str, &'a str>);
 impl Fields<'_> {
     fn number(&self, name: &str) -> Option<u64> {
         self.0.get(name)?.parse().ok()
+    }
+
+    fn slot(&self, name: &str) -> Option<Slot> {
+        let slot = self.number(name).filter(|slot| *slot < SLOT_COUNT as u64);
+        slot.map(|slot| slot as Slot)
     }
 
     fn has(&self, file: &str) -> bool {
@@ -127,10 +134,8 @@ impl Look {
         Some(Self {
             node,
             at_s: fields.number("at")?,
-            slot: fields
-                .number("slot")
-                .filter(|slot| *slot < SLOT_COUNT as u64)
-                .map(|slot| slot as Slot),
+            slot: fields.slot("slot"),
+            master_slot: fields.slot("master-slot"),
             snapshot: fields.if_present("snapshot", || fields.snapshot("snapshot"))?,
             append_only: fields.if_present("aof", || fields.append_only())?,
         })
