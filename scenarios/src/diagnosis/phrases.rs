@@ -68,3 +68,10 @@ impl RealCluster {
             .unwrap_or_else(|| "HOST:PORT".to_owned())
     }
 }
+
+pub(crate) fn save_files(nodes: Sentence) -> Sentence {
+    sentence!(
+        "Copy the files of {} to a safe place: they may have writes that no other copy has",
+        nodes
+    )
+}

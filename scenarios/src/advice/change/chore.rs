@@ -3,6 +3,7 @@
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::act::Setting;
+use crate::diagnosis::phrases::save_files;
 use crate::import::facts::imported::Imported;
 
 /// Each node has its own folder, on its own host.
@@ -148,10 +149,7 @@ impl Chore {
                     who
                 )
             }
-            Kind::SaveFiles => sentence!(
-                "Copy the files of {} to a safe place: they may have writes that no other copy has",
-                names
-            ),
+            Kind::SaveFiles => save_files(names),
             Kind::Start { appendonly: None } => sentence!("Start {} with {its} files", who),
             Kind::Start {
                 appendonly: Some(true),

@@ -13,7 +13,7 @@ use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::{returns, unowned_slots};
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slots};
+use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, node_down, open_slots};
 use crate::drill::written::NewDrill;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::layout::Layout;
@@ -214,10 +214,19 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         .iter()
         .flat_map(|why| without_way(imported, why.clone()));
     failure
+        .chain(save_outdated(imported, way))
         .chain(own.into_iter().flatten())
         .chain(otherwise)
         .chain(ask_all)
         .collect()
+}
+
+/// For the stopped nodes of other shards. The operator will start them too when the repair is done.
+fn save_outdated(imported: &Imported<'_>, way: &Way) -> Option<NextStep> {
+    let repair = &way.remedies.first()?.change;
+    let mut names = node_down::outdated(imported);
+    names.retain(|name| !repair.names(name));
+    Some(Chore::of(Kind::SaveFiles, names)?.step(imported))
 }
 
 /// Whatever the operator tries instead must not overwrite the files of a stopped node.

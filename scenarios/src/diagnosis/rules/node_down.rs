@@ -10,7 +10,7 @@ use redrill_sim::judge::cluster_state::Obstacle;
 use super::older_than_replica;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::{ask_for_plan, warning};
+use crate::diagnosis::phrases::{ask_for_plan, save_files, warning};
 use crate::drill::Condition;
 use crate::import::facts::former_masters::FormerMaster;
 use crate::import::facts::imported::Imported;
@@ -89,8 +89,8 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     save_outdated(imported).into_iter().chain([step]).collect()
 }
 
-/// For the stopped nodes whose shard has had a failover without them. The replica that won may have been far behind.
-fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+/// The stopped nodes whose shard has had a failover without them. The replica that won may have been far behind.
+pub(crate) fn outdated<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
     let is_replaced = |id| imported.find(id).is_some_and(|master| !master.owns_slots());
     let names = imported.names_if(|named| {
         // A look moves such a node to its present shard, so we ask the lists.
@@ -98,9 +98,11 @@ fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
         let mut masters = views.filter_map(|view| view.line(named.node.id)?.replica_of);
         let was_master = named.has(NodeFlags::MASTER) && !named.owns_slots();
         named.is_lost && !named.is_added && (was_master || masters.any(is_replaced))
-    })?;
-    Some(NextStep::new(sentence!(
-        "Copy the files of {} to a safe place. A start overwrites them, and they may have writes that the new master lacks",
-        Sentence::nodes(names)
-    )))
+    });
+    names.unwrap_or_default()
+}
+
+fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+    let names = outdated(imported);
+    (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))))
 }
