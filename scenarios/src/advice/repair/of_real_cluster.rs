@@ -253,9 +253,8 @@ fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
         return Some(vec![step]);
     }
     if imported.nodes.len() > MOST_NODES {
-        return Some(vec![NextStep::new(sentence!(
-            "redrill tries no repairs for more than {MOST_NODES} nodes"
-        ))]);
+        let why = sentence!("redrill tries no repairs for more than {MOST_NODES} nodes");
+        return Some(without_way(imported, NextStep::new(why)));
     }
     start_of_idle_masters(imported)
 }
