@@ -157,8 +157,10 @@ impl<'a> Chosen<'a> {
             at_risk.extend(imported.of_foreign_history());
         }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
-        // An heir that has moved is found, and not started.
-        at_risk.retain(|node| !(is_heir(*node) && imported.is_displaced(*node)));
+        // One that starts has `Heir::has_unloaded_file` instead.
+        at_risk.retain(|node| {
+            !(is_heir(*node) && heir.as_ref().is_some_and(|heir| heir.start.is_some()))
+        });
         let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
         let is_settled = shard.has_restarted && is_heir(shard.master);
         // An empty one may follow a wiped master, whose pings raise its offset.
@@ -247,6 +249,7 @@ impl<'a> Chosen<'a> {
             node: self.in_layout(layout, copy.node)?,
             start,
             is_loading: copy.is_loading,
+            has_unloaded_file: copy.may_have_other_file(),
             may_have_keys: !copy.is_empty(),
             count: self.imported.count(copy),
             position,

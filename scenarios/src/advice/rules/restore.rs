@@ -76,6 +76,8 @@ pub(crate) struct Heir {
     pub(crate) start: Option<Work>,
     /// Its start has begun, so the script only waits for it.
     pub(crate) is_loading: bool,
+    /// It may have a second file, which its next save overwrites.
+    pub(crate) has_unloaded_file: bool,
     pub(crate) may_have_keys: bool,
     /// As in the table of copies.
     pub(crate) count: Option<Count>,
@@ -111,10 +113,16 @@ impl Appendonly {
 }
 
 impl Restore {
-    fn starts(&self, node: usize) -> bool {
-        self.heir
-            .as_ref()
-            .is_some_and(|heir| heir.node == node && heir.start.is_some())
+    /// The heir, if its own start can cost it a file.
+    ///
+    /// A replica copies whatever answers at the address of its master. After the stop of a master, that can also be a
+    /// replica that we have not seen, and that has won the election.
+    fn exposed_heir(&self) -> Option<&Heir> {
+        let heir = self.heir.as_ref()?;
+        let is_started = matches!(heir.start, Some(Work::Start | Work::StartFrom { .. }));
+        let may_resync = self.successor().is_some()
+            && matches!(self.fate, Fate::Restarted { .. } | Fate::Displaced { .. });
+        (is_started && (heir.has_unloaded_file || may_resync)).then_some(heir)
     }
 
     pub(super) fn successor(&self) -> Option<&Heir> {
@@ -293,6 +301,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.stakes.memory.clear();
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
+    save_heirs(layout, restores, &mut change);
     for restore in restores {
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
@@ -326,24 +335,24 @@ fn add_saves(layout: &Layout, restore: &Restore, change: &mut Change) {
     let running = restore.at_risk.iter().filter(|node| layout.runs(**node));
     let heir = restore.heir.as_ref().map(|heir| layout.name(heir.node));
     // A node refuses `SAVE` while it loads, and that of an empty one would replace its snapshot.
-    let (in_files, in_memory): (Vec<usize>, Vec<usize>) = running.partition(|node| {
-        restore.loading.contains(node) || restore.empty.contains(node) || restore.starts(**node)
-    });
+    let (in_files, in_memory): (Vec<usize>, Vec<usize>) =
+        running.partition(|node| restore.loading.contains(node) || restore.empty.contains(node));
     change.save_before(heir, Chore::of(Kind::SaveFiles, in_files.iter().map(name)));
     change.save_before(
         heir,
         Chore::of(Kind::SaveMemory, in_memory.iter().map(name)),
     );
-    // A replica that we have not seen can migrate to a master that serves, and win the election after its stop.
-    let exposed = restore.successor().filter(|heir| {
-        matches!(restore.fate, Fate::Restarted { .. })
-            && heir.start.is_some()
-            && !restore.at_risk.contains(&heir.node)
-    });
-    change.save_before(
-        None,
-        Chore::of(Kind::SaveFiles, exposed.map(|heir| name(&heir.node))),
-    );
+}
+
+/// Before the stop of a master, so that the save does not prolong that outage.
+fn save_heirs(layout: &Layout, restores: &[Restore], change: &mut Change) {
+    let exposed = restores.iter().filter_map(Restore::exposed_heir);
+    let names: Vec<&str> = exposed.map(|heir| layout.name(heir.node)).collect();
+    let has_stop = restores
+        .iter()
+        .any(|restore| stop(layout, restore).is_some());
+    let first = names.first().copied().filter(|_| !has_stop);
+    change.save_before(first, Chore::of(Kind::SaveFiles, names));
 }
 
 fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
@@ -368,10 +377,7 @@ fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
         {
             _ = stakes.displaced.insert(master)
         }
-        (Fate::Displaced { .. }, Some(heir)) => {
-            stakes.displaced.insert(master);
-            stakes.files.insert(name(&heir.node));
-        }
+        (Fate::Displaced { .. }, Some(_)) => _ = stakes.displaced.insert(master),
         (Fate::Forgotten, _) => _ = stakes.forgotten.insert(master),
         (Fate::Down | Fate::Loading | Fate::Displaced { .. } | Fate::Restarted { .. }, _) => {}
     }
