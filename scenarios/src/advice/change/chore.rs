@@ -78,6 +78,14 @@ impl Chore {
         (!nodes.is_empty()).then_some(Self { kind, nodes })
     }
 
+    /// The node joins the last chore, if that is of this kind.
+    pub(crate) fn add(chores: &mut Vec<Self>, kind: Kind, node: &str) {
+        match chores.last_mut().filter(|last| last.kind == kind) {
+            Some(last) => last.nodes.push(node.to_owned()),
+            None => chores.extend(Self::of(kind, [node])),
+        }
+    }
+
     /// Addresses look alike, so it says the roles too.
     fn subject(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> Sentence {
         let groups = [Some(Role::Master), Some(Role::Replica), None].map(|role| {

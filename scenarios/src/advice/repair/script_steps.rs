@@ -117,11 +117,7 @@ fn chores_before(change: &Change) -> Vec<Chore> {
         } else {
             break;
         };
-        let kind = Kind::Start { appendonly };
-        match chores.last_mut().filter(|last| last.kind == kind) {
-            Some(last) => last.nodes.push(node.to_owned()),
-            None => chores.extend(Chore::of(kind, [node])),
-        }
+        Chore::add(&mut chores, Kind::Start { appendonly }, node);
     }
     chores
 }

@@ -323,9 +323,7 @@ fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
             let (setting, kept) = (Setting::new("appendonly", "yes"), Kept::No);
             change.on(name, [Act::Set { setting, kept }]);
         }
-        Some(appendonly) => change
-            .afterwards
-            .extend(Chore::of(appendonly.by_hand(), [name])),
+        Some(appendonly) => Chore::add(&mut change.afterwards, appendonly.by_hand(), name),
     }
 }
 
