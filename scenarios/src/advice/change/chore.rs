@@ -139,7 +139,7 @@ impl Chore {
                 who
             ),
             Kind::StopStranger => sentence!(
-                "Stop the node at the old address of {} until the script ends, with SHUTDOWN SAVE if it has keys. A replica \
+                "Stop the node at the old address of {} until the repair is done, with SHUTDOWN SAVE if it has keys. A replica \
                  copies whatever answers there",
                 names
             ),

@@ -203,9 +203,9 @@ fn stop_of_wiped(imported: &Imported<'_>) -> Option<NextStep> {
         imported.is_displaced(shard.master) && replicas.any(|copy| copy.runs() && !copy.is_empty())
     });
     let masters = imported.names(exposed.map(|shard| shard.master));
-    (!masters.is_empty()).then(|| NextStep {
+    Some(NextStep {
         when: Some(sentence!("{} came back empty", Sentence::nodes(&masters))),
-        ..NextStep::new("Stop that process until the outage is over. Its replicas would copy it")
+        ..Chore::of(Kind::StopStranger, masters)?.step(imported)
     })
 }
 
