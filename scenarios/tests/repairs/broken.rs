@@ -68,6 +68,11 @@ impl Case {
     /// node that the drill is about to start can start: otherwise the operator would tell redrill a lie.
     pub(crate) fn consistent(&self) -> Self {
         let mut case = self.clone();
+        let mut triggers = self.scenario.steps.iter().map(|step| &step.trigger);
+        let waits_for_log = triggers.any(|trigger| matches!(trigger, Trigger::After { .. }));
+        if !waits_for_log && !self.at.can_start.contains(&false) {
+            return case;
+        }
         with_broken(self, |cluster, _| {
             for (number, step) in (0..).zip(&mut case.scenario.steps) {
                 if let Trigger::After { nth, .. } = &mut step.trigger
