@@ -11,6 +11,8 @@ use toml::Table;
 use crate::cluster::Cluster;
 use crate::evidence::Collected;
 
+pub(crate) const IF_WIPED: &str = " came back empty: Stop";
+
 #[derive(Default)]
 pub(crate) struct Answer {
     /// Why redrill has not read the evidence.
@@ -215,8 +217,10 @@ impl Answer {
 
     /// The nodes that it wants stopped if they are wiped, and that are.
     pub(crate) fn wiped_to_stop(&self, cluster: &Cluster<'_>) -> Vec<usize> {
-        let step = self.step_with(" came back empty: Stop").unwrap_or_default();
+        let step = self.step_with(IF_WIPED).unwrap_or_default();
         let mut nodes = self.named_in(step, cluster);
+        nodes.sort_unstable();
+        nodes.dedup();
         nodes.retain(|node| {
             cluster
                 .state_of(*node)

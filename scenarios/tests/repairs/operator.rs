@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use redrill::sim::scenario::CrashKind;
 
-use crate::answer::{Answer, Repair, Step, one_line};
+use crate::answer::{Answer, IF_WIPED, Repair, Step, one_line};
 use crate::broken::{Broken, REACTION_MS};
 use crate::case::Case;
 use crate::cluster::Cluster;
@@ -260,6 +260,8 @@ impl<'a, 'c> Operator<'a, 'c> {
                 Step::ByHand(text) if answer.holds_running_node(text, self.cluster) => {
                     return false;
                 }
+                // `round` has done that, if its condition is true.
+                Step::ByHand(text) if text.contains(IF_WIPED) => {}
                 Step::ByHand(text) => self.hands.obey(self.cluster, answer, text),
                 Step::Script(repair)
                     if !answer.fits(repair, self.cluster, &self.case.at.can_start) => {}
