@@ -193,3 +193,21 @@ fn a_folder_that_is_not_that_of_one_node_gets_a_sentence_and_no_line() {
         assert_eq!(done.status.code(), Some(2));
     }
 }
+
+#[test]
+fn a_look_has_the_first_slot_of_a_master_or_that_of_the_master_of_a_replica() {
+    let shard = Shard::new("redis-server");
+    for (master, replica, wanted) in [
+        ("myself,", "", " slot=7 "),
+        ("", "myself,", " master-slot=7 "),
+    ] {
+        let list = format!(
+            "{} :1@2 {replica}slave {1} 0 0 1 connected\n{1} :3@4 {master}master - 0 0 1 connected 7-9 12\n",
+            id(4),
+            id(1)
+        );
+        std::fs::write(shard.path("m/nodes.conf"), list).unwrap();
+        let line = String::from_utf8(shard.shell(&format!("sh {LOOK} m")).stdout).unwrap();
+        assert!(line.contains(wanted), "{line}");
+    }
+}
