@@ -60,7 +60,7 @@ fn count(trace: &Trace) -> Counts {
     let mut reads: Vec<&Operation> = Vec::new();
     let mut replies = BTreeMap::new();
     for record in &trace.records {
-        if let Some(HiddenEvent::Reads { reads }) = record.event.hidden() {
+        if let Some(HiddenEvent::Replies { reads, .. }) = record.event.hidden() {
             replies.extend(
                 reads
                     .iter()

@@ -39,6 +39,7 @@ pub use redrill_node::key_digest;
 use writer::Writer;
 
 use crate::log::reads::Read;
+use crate::log::refusals::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation};
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
@@ -106,6 +107,8 @@ pub enum ClientAction {
     Read(Read),
     /// An operation has ended. Its `node` is still the number of an address.
     Done(Operation),
+    /// The error of the operation that has just ended.
+    Refused(ErrorCode),
 }
 
 /// A key that a client wrote or tried to write.

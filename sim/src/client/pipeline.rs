@@ -13,6 +13,7 @@ use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{ErrorReply, Slots};
 use super::sources::Sources;
 use super::{ClientAction, ClientInput, Pace, Setup};
+use crate::log::refusals::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::Purpose;
@@ -65,6 +66,8 @@ pub(super) struct Task {
     state: State,
     /// The outcome if the operation reaches its deadline without another reply.
     last: Outcome,
+    /// What an [`Outcome::Error`] would mean now.
+    error: ErrorCode,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -192,6 +195,7 @@ impl Pipeline {
             node: None,
             state: State::Waiting,
             last: Outcome::Unreachable,
+            error: ErrorCode::Other,
         };
         self.in_flight.push(task);
         self.send(now_us, number, None, false, actions);
@@ -307,6 +311,7 @@ impl Pipeline {
         let Reply::Error(text) = reply else {
             task.node = Some(node);
             if task.work.write.is_some() && self.wait_for_replicas > 0 {
+                task.error = ErrorCode::Wait;
                 let limits = [u64::from(self.wait_for_replicas), self.timeout_us / 1000];
                 let limits = limits.map(|limit| Word::from(limit.to_string()));
                 let command = [Word::from_static(b"WAIT")].into_iter().chain(limits);
@@ -322,6 +327,9 @@ impl Pipeline {
             if task.redirects > REDIRECTS {
                 return self.finish(number, Outcome::TooManyRedirects, actions);
             }
+        }
+        if matches!(refusal, ErrorReply::Later | ErrorReply::Other) {
+            task.error = ErrorCode::of(text);
         }
         match refusal {
             ErrorReply::Moved(slot, owner) => {
@@ -471,6 +479,9 @@ impl Pipeline {
             requests: task.requests,
             outcome,
         }));
+        if outcome == Outcome::Error {
+            actions.push(ClientAction::Refused(task.error));
+        }
     }
 }
 

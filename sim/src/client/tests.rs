@@ -243,7 +243,7 @@ impl Bench {
                     of != Some(connection)
                 });
             }
-            ClientAction::Read(_) => {}
+            ClientAction::Read(_) | ClientAction::Refused(_) => {}
             ClientAction::Done(operation) => self.done.push((self.now_us, operation)),
         }
     }

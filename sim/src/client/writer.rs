@@ -9,6 +9,7 @@ use super::connections::Connections;
 use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
+use crate::log::refusals::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 use crate::machine::addresses::Addresses;
 
@@ -281,6 +282,7 @@ impl Writer {
                     | ErrorReply::Later
                     | ErrorReply::Other => {
                         self.finish(Outcome::Error, actions);
+                        actions.push(ClientAction::Refused(ErrorCode::of(&text)));
                     }
                     ErrorReply::ClusterDown => {
                         self.start_from_service();

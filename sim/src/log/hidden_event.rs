@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::reads::Read;
+use super::refusals::Refusal;
 use super::supervised::Supervised;
 use super::trace::{
     ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUBJECTS,
@@ -21,8 +22,11 @@ pub enum HiddenEvent {
     Limit(Expectation<AnyMeasure>),
     /// What the limit with this text is about.
     Subject { limit: String, subject: Subject },
-    /// What all reads returned. It has no line of its own, see [`super::reads`].
-    Reads { reads: Vec<Read> },
+    /// What all reads returned, and the codes of errors. It has no line of its own, see [`super::reads`].
+    Replies {
+        reads: Vec<Read>,
+        refusals: Vec<Refusal>,
+    },
     /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
     EndsByItself { client: ClientNumber, after_us: u64 },
     /// A replica that differs from its master has another number of keys outside database 0.
@@ -46,7 +50,7 @@ impl HiddenEvent {
                 VERSION_WITH_LATER_LIMITS
             }
             Self::Subject { .. } | Self::BusPortBlocked { .. } => VERSION_WITH_SUBJECTS,
-            Self::Reads { .. } => VERSION_WITHOUT_PROGRAMS,
+            Self::Replies { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
 
@@ -59,7 +63,7 @@ impl HiddenEvent {
             // The words of the fault say the same.
             Self::BusPortBlocked { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.
-            Self::Reads { .. } => false,
+            Self::Replies { .. } => false,
         }
     }
 }

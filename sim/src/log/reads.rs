@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::hidden_event::HiddenEvent;
+use super::refusals::Refusal;
 use super::trace::{ClientNumber, Event, Operation, Record, Trace};
 
 /// The reply to a successful read.
@@ -54,7 +55,7 @@ impl<'a> Reads<'a> {
 
 impl Event {
     pub(crate) fn reads(&self) -> Option<&[Read]> {
-        let HiddenEvent::Reads { reads } = self.hidden()? else {
+        let HiddenEvent::Replies { reads, .. } = self.hidden()? else {
             return None;
         };
         Some(reads)
@@ -72,14 +73,14 @@ impl Trace {
     }
 }
 
-/// Adds the list to a complete log. The last record stays the last, because it says how the run ended.
-pub(super) fn add(reads: Vec<Read>, records: &mut Vec<Record>) {
-    if !reads.is_empty()
+/// Adds both lists to a complete log. The last record stays the last, because it says how the run ended.
+pub(super) fn add(reads: Vec<Read>, refusals: Vec<Refusal>, records: &mut Vec<Record>) {
+    if !(reads.is_empty() && refusals.is_empty())
         && let Some(last) = records.pop()
     {
         let list = Record {
             at_us: last.at_us,
-            event: HiddenEvent::Reads { reads }.into(),
+            event: HiddenEvent::Replies { reads, refusals }.into(),
         };
         records.extend([list, last]);
     }

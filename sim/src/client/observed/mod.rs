@@ -23,6 +23,7 @@ use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind, shown};
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::recorder::Recorder;
+use crate::log::refusals::ErrorCode;
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use crate::scenario::NodeSpec;
 
@@ -339,6 +340,14 @@ impl ObservedConnection {
             _ if end == End::Redirected => log.client.redirected(&request),
             (_, Reply::Error(_)) if outcome(reply) == Outcome::Ok => {
                 self.end(&request.without_write(), Outcome::Ok, log);
+            }
+            (_, Reply::Error(text))
+                if outcome(reply) == Outcome::Error && !request.is_abandoned =>
+            {
+                if let Some(operation) = log.client.end(&request, self.node, Outcome::Error) {
+                    log.recorder.operation(log.now_us, operation);
+                    log.recorder.refused(ErrorCode::of(text));
+                }
             }
             _ => self.end(&request, outcome(reply), log),
         }

@@ -1,8 +1,9 @@
-//! A line of a saved log: a record, and for a read what it returned.
+//! A line of a saved log: a record, and for an operation what it returned.
 
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::log::reads::{Read, Reads};
+use crate::log::refusals::{ErrorCode, Refusal, Refusals};
 use crate::log::trace::{Event, Record};
 
 /// `E` is an [`Event`], or a reference to one.
@@ -17,6 +18,8 @@ pub(super) struct Line<E> {
         skip_serializing_if = "Option::is_none"
     )]
     returned: Option<Returned>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    refusal: Option<ErrorCode>,
 }
 
 /// See [`Read::returned`].
@@ -30,15 +33,22 @@ fn present<'de, D: Deserializer<'de>>(field: D) -> Result<Option<Returned>, D::E
 
 impl<'a> Line<&'a Event> {
     /// `None` for the list of reads, whose entries are in the other lines.
-    pub(super) fn of(record: &'a Record, reads: &mut Reads<'_>) -> Option<Self> {
+    pub(super) fn of(
+        record: &'a Record,
+        reads: &mut Reads<'_>,
+        refusals: &mut Refusals<'_>,
+    ) -> Option<Self> {
         let mut returned = None;
+        let mut refusal = None;
         if let Event::Operation(operation) = &record.event {
             returned = reads.take(operation).map(|read| Returned(read.returned));
+            refusal = refusals.take(operation);
         }
         record.event.reads().is_none().then_some(Self {
             at_us: record.at_us,
             event: &record.event,
             returned,
+            refusal,
         })
     }
 }
@@ -53,6 +63,13 @@ impl Line<Event> {
             number: operation.number,
             returned: self.returned?.0,
         })
+    }
+
+    pub(super) fn refusal(&self) -> Option<Refusal> {
+        let Event::Operation(operation) = &self.event else {
+            return None;
+        };
+        Some(Refusal::of(operation, self.refusal?))
     }
 
     pub(super) fn into_record(mut self) -> Record {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use self::line::Line;
 use crate::log::reads::{self, Reads};
+use crate::log::refusals::Refusals;
 use crate::log::trace::{Event, Evidence, Header, SCHEMA_VERSION, Trace};
 
 /// The last version of the format whose header does not list its evidence.
@@ -63,7 +64,10 @@ crate::scenario::words::debug_as_display!(TraceError);
 pub fn write(trace: &Trace, mut out: impl Write) -> io::Result<()> {
     write_line(&trace.header, &mut out)?;
     let mut reads = Reads::of(trace);
-    for line in (trace.records.iter()).filter_map(|record| Line::of(record, &mut reads)) {
+    let mut refusals = Refusals::of(trace);
+    for line in
+        (trace.records.iter()).filter_map(|record| Line::of(record, &mut reads, &mut refusals))
+    {
         write_line(&line, &mut out)?;
     }
     out.flush()
@@ -90,11 +94,13 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
     let mut header: Header = lines.parse("header")?;
     let mut records = Vec::new();
     let mut all_reads = Vec::new();
+    let mut refusals = Vec::new();
     while let Some(line) = lines.next::<Line<Event>>("record")? {
         all_reads.extend(line.read());
+        refusals.extend(line.refusal());
         records.push(line.into_record());
     }
-    reads::add(all_reads, &mut records);
+    reads::add(all_reads, refusals, &mut records);
     if header.schema_version <= LAST_WITHOUT_EVIDENCE {
         header.evidence = Evidence::of_old_log(&header, &records);
     }

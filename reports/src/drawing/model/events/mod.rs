@@ -350,7 +350,7 @@ impl<'a> Reader<'a> {
                     line(Kind::Remark, &action.words).on(action.node)
                 }
                 HiddenEvent::Limit(_)
-                | HiddenEvent::Reads { .. }
+                | HiddenEvent::Replies { .. }
                 | HiddenEvent::EndsByItself { .. }
                 | HiddenEvent::Subject { .. }
                 | HiddenEvent::BusPortBlocked { .. }
