@@ -6,7 +6,7 @@ use std::sync::Arc;
 use redrill_sim::scenario::passwords;
 
 /// A byte range in one of the [`Sources`] of a drill.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Span {
     source: u16,
     start: usize,

@@ -6,9 +6,10 @@ use super::reads::Read;
 use super::refusals::Refusal;
 use super::supervised::Supervised;
 use super::trace::{
-    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_SUBJECTS,
-    VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_STEP_NUMBERS,
+    VERSION_WITH_SUBJECTS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
 };
+pub use crate::released::step_numbers::StepNumbers;
 use crate::scenario::subject::Subject;
 use crate::scenario::{AnyMeasure, Expectation};
 
@@ -36,6 +37,14 @@ pub enum HiddenEvent {
         from: Vec<NodeNumber>,
         to: Vec<NodeNumber>,
     },
+    /// The step that has just begun delays all that these nodes send to those.
+    Delayed {
+        from: Vec<NodeNumber>,
+        to: Vec<NodeNumber>,
+        delay_us: u64,
+    },
+    /// How the drill file numbers the steps.
+    Steps { numbers: StepNumbers },
 }
 
 impl HiddenEvent {
@@ -50,6 +59,7 @@ impl HiddenEvent {
                 VERSION_WITH_LATER_LIMITS
             }
             Self::Subject { .. } | Self::BusPortBlocked { .. } => VERSION_WITH_SUBJECTS,
+            Self::Delayed { .. } | Self::Steps { .. } => VERSION_WITH_STEP_NUMBERS,
             Self::Replies { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -59,9 +69,12 @@ impl HiddenEvent {
         match self {
             Self::Supervised(_) | Self::DatabasesDiffer { .. } => true,
             // The hash says what happened in this run, not what was expected.
-            Self::Limit(_) | Self::Subject { .. } | Self::EndsByItself { .. } => false,
+            Self::Limit(_)
+            | Self::Subject { .. }
+            | Self::EndsByItself { .. }
+            | Self::Steps { .. } => false,
             // The words of the fault say the same.
-            Self::BusPortBlocked { .. } => false,
+            Self::BusPortBlocked { .. } | Self::Delayed { .. } => false,
             // Releases that ignore the values must get the same hash from a saved log.
             Self::Replies { .. } => false,
         }

@@ -16,6 +16,7 @@ pub mod output;
 #[doc(hidden)]
 pub mod reads;
 pub mod recorder;
+#[doc(hidden)]
 pub mod refusals;
 #[doc(hidden)]
 pub mod server_lines;

@@ -29,7 +29,10 @@ use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 
 /// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 7;
+pub const SCHEMA_VERSION: u32 = 8;
+
+/// The first version with the numbers of repeated steps, and with the ends of delayed links.
+pub(crate) const VERSION_WITH_STEP_NUMBERS: u32 = 8;
 
 /// The first version with limits for repeated writes, for a client or for a shard, and with the ends of a blocked bus port.
 pub(crate) const VERSION_WITH_SUBJECTS: u32 = 7;

@@ -25,6 +25,19 @@ impl Scenario {
         }
     }
 
+    /// Of all steps, in one pass.
+    pub(super) fn step_ids(&self) -> impl Iterator<Item = StepId> {
+        let mut counts = rustc_hash::FxHashMap::default();
+        self.steps.iter().map(move |step| {
+            let count = counts.entry(step.line).or_insert(0);
+            *count += 1;
+            StepId {
+                line: step.line,
+                earlier_on_line: *count - 1,
+            }
+        })
+    }
+
     #[doc(hidden)]
     pub fn accept_any_outcome(&mut self, step: usize) {
         let id = self.step_id(step);

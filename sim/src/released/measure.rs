@@ -96,7 +96,7 @@ impl Scenario {
         }
     }
 
-    /// Puts the limits that the header of a log cannot name before its first record, and then the subjects of all.
+    /// Puts the limits that the header of a log cannot name before its first record, then the subjects of all, and the numbers of the steps.
     pub(crate) fn add_later_limits(&self, records: &mut Vec<Record>) {
         let annex = &self.deployment.annex;
         let limits = annex.later_limits.iter().cloned().map(HiddenEvent::Limit);
@@ -107,10 +107,13 @@ impl Scenario {
             .map(|(limit, subject)| HiddenEvent::Subject { limit, subject });
         records.splice(
             ..0,
-            limits.chain(subjects).map(|event| Record {
-                at_us: 0,
-                event: event.into(),
-            }),
+            limits
+                .chain(subjects)
+                .chain(self.step_numbers())
+                .map(|event| Record {
+                    at_us: 0,
+                    event: event.into(),
+                }),
         );
     }
 }

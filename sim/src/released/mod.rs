@@ -17,6 +17,7 @@ mod event;
 mod measure;
 mod names;
 mod scenario;
+pub(crate) mod step_numbers;
 mod subjects;
 mod template;
 

@@ -16,4 +16,6 @@ pub(crate) struct ScenarioAnnex {
     pub(super) later_limits: Vec<Expectation<AnyMeasure>>,
     /// By the text of their limit.
     pub(super) subjects: BTreeMap<String, Subject>,
+    /// Empty if the file has each step once.
+    pub(super) step_numbers: BTreeMap<StepId, u32>,
 }

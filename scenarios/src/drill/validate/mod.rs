@@ -263,6 +263,7 @@ pub(super) fn scenario(
         limits.push(written.limit);
     }
     scenario.set_expectations(&limits);
+    scenario.set_step_numbers(&steps::numbers(&steps));
     for index in (0..steps.len()).filter(|index| steps[*index].accepts_any) {
         scenario.accept_any_outcome(index);
     }

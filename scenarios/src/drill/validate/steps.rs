@@ -33,6 +33,15 @@ pub(super) fn steps(
     steps.collect()
 }
 
+/// The number of each in its file. The copies that `each` makes of a step have its position.
+pub(super) fn numbers(steps: &[SpannedStep]) -> Vec<u32> {
+    let mut positions = indexmap::IndexSet::new();
+    let indexes = steps
+        .iter()
+        .map(|step| positions.insert_full(step.action).0);
+    indexes.map(|index| index as u32 + 1).collect()
+}
+
 /// Reads all keys even after an error, so that all errors are reported at once.
 fn step(
     written: &Spanned<schema::Step>,

@@ -5,6 +5,9 @@ use crate::director::select::Selection;
 use crate::log::hidden_event::HiddenEvent;
 use crate::machine::network::{Degradation, HostNumber, Port, Route};
 
+/// With a shorter one, a story does not say that a replica lags.
+const NOTABLE_DELAY_US: u64 = 100_000;
+
 pub(super) const PORT: Key = Key::optional("port", Type::Word(&["bus", "client"]));
 pub(super) const RANDOM_PORT: (&str, Draw) = ("port", Draw::Word(&["bus", "bus", "client"]));
 
@@ -165,6 +168,22 @@ impl Links {
         })
     }
 
+    fn record_delay(&self, delay_us: u64, stage: &Stage<'_, '_>) {
+        let [one, other] = &self.groups[..] else {
+            return;
+        };
+        for ends in [[one, other]]
+            .into_iter()
+            .chain(self.both_ways.then_some([other, one]))
+        {
+            let [from, to] = ends.map(|end| end.nodes.iter().copied().collect());
+            stage.director.record(
+                stage.now_us,
+                HiddenEvent::Delayed { from, to, delay_us }.into(),
+            );
+        }
+    }
+
     pub(super) fn degrade(
         self,
         fault: &dyn Fault,
@@ -173,6 +192,9 @@ impl Links {
         stage: &mut Stage<'_, '_>,
     ) -> Begun {
         stage.record(fault, &self.targets)?;
+        if port.is_none() && by.delay_us >= NOTABLE_DELAY_US && !stage.is_weather() {
+            self.record_delay(by.delay_us, stage);
+        }
         let (pairs, routes) = self.affected(port, stage.node_count());
         let number = stage.number();
         stage.world.change_network(&mut |network| {

@@ -360,10 +360,11 @@ fn check_step(
     findings: &mut Findings,
 ) {
     let record = &records[index];
+    let number = |step| crate::log::hidden_event::StepNumbers::in_log(records).of(step);
     if let Event::FaultBegan { step, targets, .. } = &record.event
         && targets.is_empty()
     {
-        let words = format!("step {} had no effect: {}", step + 1, targets.words);
+        let words = format!("step {} had no effect: {}", number(*step), targets.words);
         findings.unknown(None, record.at_us, &[index], words);
     } else if let Event::FaultMissed {
         step,
@@ -375,7 +376,7 @@ fn check_step(
             matches!(&earlier.event, Event::FaultBegan { step: begun, .. } if begun == step)
         });
         let verb = if has_begun { "finish" } else { "run" };
-        let words = format!("step {} did not {verb}: {why}", step + 1);
+        let words = format!("step {} did not {verb}: {why}", number(*step));
         findings.unknown(None, record.at_us, &[index], words);
     } else if let Event::Operator {
         node,

@@ -351,6 +351,8 @@ impl<'a> Reader<'a> {
                 }
                 HiddenEvent::Limit(_)
                 | HiddenEvent::Replies { .. }
+                | HiddenEvent::Delayed { .. }
+                | HiddenEvent::Steps { .. }
                 | HiddenEvent::EndsByItself { .. }
                 | HiddenEvent::Subject { .. }
                 | HiddenEvent::BusPortBlocked { .. }
