@@ -116,13 +116,14 @@ impl Restore {
     /// The heir, if its own start can cost it a file.
     ///
     /// A replica copies whatever answers at the address of its master. After the stop of a master, that can also be a
-    /// replica that we have not seen, and that has won the election.
-    fn exposed_heir(&self) -> Option<&Heir> {
+    /// replica that we have not seen, and that has won the election. With `has_gaps`, some of its slots may go to another
+    /// master first, and it then deletes their keys.
+    fn exposed_heir(&self, has_gaps: bool) -> Option<&Heir> {
         let heir = self.heir.as_ref()?;
         let is_started = matches!(heir.start, Some(Work::Start | Work::StartFrom { .. }));
         let may_resync = self.successor().is_some()
             && matches!(self.fate, Fate::Restarted { .. } | Fate::Displaced { .. });
-        (is_started && (heir.has_unloaded_file || may_resync)).then_some(heir)
+        (is_started && (heir.has_unloaded_file || may_resync || has_gaps)).then_some(heir)
     }
 
     pub(super) fn successor(&self) -> Option<&Heir> {
@@ -301,7 +302,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.stakes.memory.clear();
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
-    save_heirs(layout, restores, &mut change);
+    save_heirs(layout, all, &mut change);
     for restore in restores {
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
@@ -343,8 +344,11 @@ fn add_saves(layout: &Layout, restore: &Restore, change: &mut Change) {
 }
 
 /// Before the stop of a master, so that the save does not prolong that outage.
-fn save_heirs(layout: &Layout, restores: &[Restore], change: &mut Change) {
-    let exposed = restores.iter().filter_map(Restore::exposed_heir);
+fn save_heirs(layout: &Layout, all: &Restores, change: &mut Change) {
+    let restores = &all.shards;
+    let exposed = restores
+        .iter()
+        .filter_map(|restore| restore.exposed_heir(all.has_gaps));
     let names: Vec<&str> = exposed.map(|heir| layout.name(heir.node)).collect();
     let has_stop = restores
         .iter()
