@@ -12,4 +12,6 @@ pub(crate) mod of_run;
 mod outsiders;
 mod remedies;
 pub(crate) mod script_steps;
+#[cfg(test)]
+mod tests;
 mod while_up;

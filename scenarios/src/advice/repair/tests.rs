@@ -1,0 +1,101 @@
+//! The steps for a real cluster, in the states in which a save or a hold is easily left out.
+
+use redrill_node::NodeId;
+use redrill_reports::diagnostics::Diagnostic;
+
+use super::examined::Scripts;
+use super::of_run::MOST_NODES;
+use crate::import::facts::paste::Material;
+use crate::import::tests::{cluster, id, list, says, told};
+use crate::import::{NodeAnswers, RealCluster};
+
+const APPENDED: &str = "aof-time=900 aof-bytes=9";
+
+fn with_info(known: RealCluster, node: u8, fields: &str) -> RealCluster {
+    let mut answers = NodeAnswers::default();
+    answers.set_info(&fields.replace(' ', "\n"));
+    let node = NodeId::from_hex(id(node).as_bytes()).unwrap();
+    known.with_answers([(node, answers)].into())
+}
+
+fn with_looks(known: RealCluster, looks: &[(u8, &str)]) -> RealCluster {
+    let line =
+        |(node, fields): &(u8, &str)| format!("redrill-files {} at=1000 {fields} end\n", id(*node));
+    let mut material = Material::default();
+    material.add("files.txt", &looks.iter().map(line).collect::<String>());
+    material.sort(Some(known)).cluster
+}
+
+/// The list without the replica of m3.
+fn without_r3(flags: &[(u8, &str)]) -> String {
+    list(flags).split_inclusive('\n').take(5).collect()
+}
+
+/// One line for each step, with its commands.
+fn lines(found: Diagnostic) -> String {
+    let each = found.next_steps.into_iter();
+    each.map(|step| format!("{} {:?}\n", step.sentence().in_drill(), step.commands))
+        .collect()
+}
+
+fn way(known: &RealCluster) -> String {
+    let examined = known.examine("made", &[]).unwrap();
+    lines(examined.way(&Scripts::default()).unwrap())
+}
+
+/// The steps of the first script.
+fn script(known: &RealCluster) -> String {
+    let scripts = known.examine("made", &[]).unwrap().repair_scripts();
+    let script = scripts.first().unwrap_or_else(|| panic!("{}", way(known)));
+    script.split_once("\nsteps() {").unwrap().1.to_owned()
+}
+
+#[track_caller]
+fn says_in_order(text: &str, phrases: &[&str]) {
+    let mut rest = text;
+    for words in phrases {
+        let parts = rest.split_once(words);
+        (_, rest) = parts.unwrap_or_else(|| panic!("`{words}` is missing or too early: {text}"));
+    }
+}
+
+#[test]
+fn a_kept_replica_without_a_look_is_saved_before_the_stop_of_its_master() {
+    let restarted = "server_time_usec:1000000000 uptime_in_seconds:50 loading:0 role:master \
+                     cluster_enabled:1 db0:keys=0";
+    let known = with_info(cluster(&list(&[(6, ",fail")])), 3, restarted);
+    says_in_order(
+        &script(&told(known, &["r3"], &[])),
+        &["Copy the files of 10.0.0.6", "SHUTDOWN", "Start 10.0.0.6"],
+    );
+}
+
+/// m3 is down, and the cluster has more nodes than a repair may have.
+fn too_large() -> String {
+    let mut text = without_r3(&[(3, ",fail")]);
+    text.extend((0..MOST_NODES).map(|node| {
+        let master = id(2);
+        format!("{node:040} 10.0.1.{node}:6379@16379 slave {master} 0 0 2 connected\n")
+    }));
+    text
+}
+
+#[test]
+fn the_stopped_copies_of_a_cluster_that_is_too_large_for_a_repair_are_saved() {
+    says_in_order(
+        &way(&cluster(&too_large())),
+        &["Copy the files of m3 to", "tries no repairs"],
+    );
+}
+
+#[test]
+fn one_step_asks_for_the_appendonly_setting_of_all_kept_nodes() {
+    let text = list(&[2, 3, 5, 6].map(|node| (node, ",fail")));
+    let text = text.replace("connected 5461", "disconnected 5461");
+    let text = text.replace("connected 10923", "disconnected 10923");
+    let known = with_looks(cluster(&text), &[(2, APPENDED), (3, APPENDED)]);
+    says(
+        &way(&told(known, &[], &["r2", "r3"])),
+        "the redis.conf of m2 and m3 has appendonly yes",
+    );
+}
