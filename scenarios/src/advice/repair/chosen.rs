@@ -186,6 +186,8 @@ impl<'a> Chosen<'a> {
             let is_unfit = is_barred || imported.nodes[*replica].is_outside_its_shard();
             !(is_heir(*replica) || imported.nodes[*replica].is_lost || is_unfit || is_settled)
         });
+        let copies = shard.copies.iter();
+        let empty = copies.filter(|copy| copy.seen().is_some() && copy.is_empty());
         let find = |node: usize| self.in_layout(layout, node);
         Some(Restore {
             master: find(shard.master)?,
@@ -198,10 +200,7 @@ impl<'a> Chosen<'a> {
                 .filter(|copy| copy.is_loading)
                 .filter_map(|copy| find(copy.node))
                 .collect(),
-            empty: others()
-                .filter(|copy| copy.seen().is_some() && copy.is_empty())
-                .filter_map(|copy| find(copy.node))
-                .collect(),
+            empty: empty.filter_map(|copy| find(copy.node)).collect(),
             contained: contained.collect(),
             rivals: rivals.filter_map(find).collect(),
         })

@@ -99,3 +99,14 @@ fn one_step_asks_for_the_appendonly_setting_of_all_kept_nodes() {
         "the redis.conf of m2 and m3 has appendonly yes",
     );
 }
+
+#[test]
+fn an_empty_kept_replica_does_not_save_over_the_snapshot_that_it_has_not_loaded() {
+    let empty = "loading:0 role:slave aof_enabled:1 master_link_status:down \
+                 master_link_down_since_seconds:-1 db0:keys=0";
+    let snapshot = "snapshot-keys=100 snapshot-time=900";
+    let known = with_info(cluster(&list(&[(3, ",fail")])), 6, empty);
+    let script = script(&told(with_looks(known, &[(6, snapshot)]), &[], &["m3"]));
+    assert!(!script.contains("send SAVE"), "{script}");
+    says_in_order(&script, &["Copy the files of 10.0.0.6", "CLUSTER FAILOVER"]);
+}

@@ -41,7 +41,7 @@ pub(crate) struct Restore {
     pub(crate) at_risk: Vec<usize>,
     /// The other nodes that are loading their files.
     pub(crate) loading: Vec<usize>,
-    /// The other nodes without a key. If one runs and is at risk, that is for a file.
+    /// The nodes without a key, also the heir. If one runs and is at risk, that is for a file.
     pub(crate) empty: Vec<usize>,
     /// The running replicas that the heir contains, as far as we have seen their positions.
     pub(crate) contained: Vec<(usize, Position)>,
