@@ -145,7 +145,7 @@ impl<'a> Chosen<'a> {
         };
         let heir = match &kept.copy {
             Some(copy) if is_beyond_us(copy) => return None,
-            Some(copy) => Some(self.heir(layout, copy)?),
+            Some(copy) => Some(self.heir(layout, shard, copy)?),
             None => None,
         };
         let gives_up = heir.as_ref().is_none_or(|heir| !heir.may_have_keys);
@@ -157,7 +157,7 @@ impl<'a> Chosen<'a> {
             at_risk.extend(imported.of_foreign_history());
         }
         let is_heir = |node: usize| kept.copy.as_ref().is_some_and(|copy| copy.node == node);
-        // One that starts has `Heir::has_unloaded_file` instead.
+        // One that starts has `Heir::is_exposed` instead.
         at_risk.retain(|node| {
             !(is_heir(*node) && heir.as_ref().is_some_and(|heir| heir.start.is_some()))
         });
@@ -231,7 +231,21 @@ impl<'a> Chosen<'a> {
         })
     }
 
-    fn heir(&self, layout: &Layout, copy: &ShardCopy) -> Option<Heir> {
+    /// Whether the start of an heir can cost it a file.
+    ///
+    /// Its next save overwrites a file that it has not loaded. A replica copies whatever answers at the address of its
+    /// master. After the stop of a master, that can also be a replica that we have not seen, and that has won the election.
+    /// If some slots have no owner, they may go to another master first, and the heir then deletes their keys.
+    pub(super) fn is_exposed(&self, shard: &Shard, heir: &ShardCopy) -> bool {
+        let may_resync = heir.node != shard.master
+            && matches!(
+                self.fate(shard),
+                Fate::Restarted { .. } | Fate::Displaced { .. }
+            );
+        heir.may_have_other_file() || may_resync || !self.imported.unowned_slots().is_empty()
+    }
+
+    fn heir(&self, layout: &Layout, shard: &Shard, copy: &ShardCopy) -> Option<Heir> {
         let start = match (copy.place, copy.needs_appendonly()) {
             (Place::Memory | Place::LoadedFiles, _) => None,
             (_, Some(appendonly)) => Some(Work::StartFrom { appendonly }),
@@ -248,7 +262,7 @@ impl<'a> Chosen<'a> {
             node: self.in_layout(layout, copy.node)?,
             start,
             is_loading: copy.is_loading,
-            has_unloaded_file: copy.may_have_other_file(),
+            is_exposed: self.is_exposed(shard, copy),
             may_have_keys: !copy.is_empty(),
             count: self.imported.count(copy),
             position,

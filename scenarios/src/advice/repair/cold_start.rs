@@ -34,12 +34,21 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
         .filter(|node| !is_heir(*node))
         .collect();
     held.sort_unstable();
-    let mut chores = Vec::from_iter(Chore::of(Kind::Hold, imported.names(held)));
+    let shards = chosen.shards.iter();
+    let stopped_heirs = shards.filter_map(|(shard, kept)| {
+        Some((*shard, kept.copy.as_ref().filter(|copy| !copy.runs())?))
+    });
+    let displaced = stopped_heirs
+        .clone()
+        .filter(|(shard, heir)| heir.node != shard.master && imported.is_displaced(shard.master));
+    let displaced = imported.names(displaced.map(|(shard, _)| shard.master));
+    let mut chores = Vec::from_iter(Chore::of(Kind::StopStranger, displaced));
+    chores.extend(Chore::of(Kind::Hold, imported.names(held)));
     for shard in chosen.to_stop() {
         chores.extend(stop(imported, shard));
     }
-    let unsafe_heirs = chosen.heirs().filter(|copy| copy.may_have_other_file());
-    let names = imported.names(unsafe_heirs.map(|copy| copy.node));
+    let exposed = stopped_heirs.filter(|(shard, heir)| chosen.is_exposed(shard, heir));
+    let names = imported.names(exposed.map(|(_, heir)| heir.node));
     chores.extend(Chore::of(Kind::SaveFiles, names));
     let mut in_turn: Vec<_> = chosen.heirs().collect();
     sort_by_key(&mut in_turn, |copy| {

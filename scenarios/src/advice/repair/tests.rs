@@ -110,3 +110,18 @@ fn an_empty_kept_replica_does_not_save_over_the_snapshot_that_it_has_not_loaded(
     assert!(!script.contains("send SAVE"), "{script}");
     says_in_order(&script, &["Copy the files of 10.0.0.6", "CLUSTER FAILOVER"]);
 }
+
+#[test]
+fn after_a_power_loss_the_replica_of_a_wiped_master_is_saved_and_cannot_copy_it() {
+    let state_file = list(&[(3, ",fail,noaddr")]) + "vars currentEpoch 3 lastVoteEpoch 0\n";
+    let known = RealCluster::parse_state_file(&state_file, "nodes.conf").unwrap();
+    let known = with_looks(known, &[1, 2, 6].map(|node| (node, APPENDED)));
+    says_in_order(
+        &way(&told(known, &[], &["r1", "r2", "m3"])),
+        &[
+            "Stop the node at the old address of m3",
+            "Copy the files of r3 to",
+            "Start the masters m1 and m2 and the replica r3",
+        ],
+    );
+}

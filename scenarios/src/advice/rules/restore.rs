@@ -76,8 +76,8 @@ pub(crate) struct Heir {
     pub(crate) start: Option<Work>,
     /// Its start has begun, so the script only waits for it.
     pub(crate) is_loading: bool,
-    /// It may have a second file, which its next save overwrites.
-    pub(crate) has_unloaded_file: bool,
+    /// A start can cost it a file.
+    pub(crate) is_exposed: bool,
     pub(crate) may_have_keys: bool,
     /// As in the table of copies.
     pub(crate) count: Option<Count>,
@@ -113,19 +113,6 @@ impl Appendonly {
 }
 
 impl Restore {
-    /// The heir, if its own start can cost it a file.
-    ///
-    /// A replica copies whatever answers at the address of its master. After the stop of a master, that can also be a
-    /// replica that we have not seen, and that has won the election. With `has_gaps`, some of its slots may go to another
-    /// master first, and it then deletes their keys.
-    fn exposed_heir(&self, has_gaps: bool) -> Option<&Heir> {
-        let heir = self.heir.as_ref()?;
-        let is_started = matches!(heir.start, Some(Work::Start | Work::StartFrom { .. }));
-        let may_resync = self.successor().is_some()
-            && matches!(self.fate, Fate::Restarted { .. } | Fate::Displaced { .. });
-        (is_started && (heir.has_unloaded_file || may_resync || has_gaps)).then_some(heir)
-    }
-
     pub(super) fn successor(&self) -> Option<&Heir> {
         self.heir.as_ref().filter(|heir| heir.node != self.master)
     }
@@ -302,7 +289,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.stakes.memory.clear();
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
-    save_heirs(layout, all, &mut change);
+    save_heirs(layout, restores, &mut change);
     for restore in restores {
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
@@ -344,12 +331,10 @@ fn add_saves(layout: &Layout, restore: &Restore, change: &mut Change) {
 }
 
 /// Before the stop of a master, so that the save does not prolong that outage.
-fn save_heirs(layout: &Layout, all: &Restores, change: &mut Change) {
-    let restores = &all.shards;
-    let exposed = restores
-        .iter()
-        .filter_map(|restore| restore.exposed_heir(all.has_gaps));
-    let names: Vec<&str> = exposed.map(|heir| layout.name(heir.node)).collect();
+fn save_heirs(layout: &Layout, restores: &[Restore], change: &mut Change) {
+    let exposed =
+        started(restores).filter(|(_, heir, work)| heir.is_exposed && **work != Work::Find);
+    let names: Vec<&str> = exposed.map(|(_, heir, _)| layout.name(heir.node)).collect();
     let has_stop = restores
         .iter()
         .any(|restore| stop(layout, restore).is_some());
