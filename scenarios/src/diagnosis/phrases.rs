@@ -8,6 +8,9 @@ use tiny_sort::stable::sort_by_key;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::node_line;
 
+/// Each node has its own folder, on its own host.
+pub(crate) const COPY: &str = "cp -a DATA_FOLDER NEW_FOLDER   # for each node, on its host";
+
 /// Of more nodes, the rest is counted.
 pub(crate) const MOST_NAMED: usize = 8;
 

@@ -3,11 +3,8 @@
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::act::Setting;
-use crate::diagnosis::phrases::save_files;
+use crate::diagnosis::phrases::{COPY, save_files};
 use crate::import::facts::imported::Imported;
-
-/// Each node has its own folder, on its own host.
-pub(crate) const COPY: &str = "cp -a DATA_FOLDER NEW_FOLDER   # for each node, on its host";
 
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Chore {

@@ -107,12 +107,6 @@ impl Change {
         self.tasks.iter().any(|task| task.has(node, Act::is_start))
     }
 
-    /// Whether it says what to do with this node.
-    pub(crate) fn names(&self, node: &str) -> bool {
-        let mut later = self.afterwards.iter().flat_map(|chore| &chore.nodes);
-        self.acts().any(|(own, _)| own == node) || later.any(|own| own == node)
-    }
-
     /// One start can bring up a whole host, so it counts as the start of all nodes.
     fn first_start(&self) -> Option<usize> {
         let mut tasks = self.tasks.iter();

@@ -64,6 +64,8 @@ struct Way {
     failure: Option<NextStep>,
     /// What to do if it does not fit.
     otherwise: Vec<NextStep>,
+    /// Whether its own steps save the nodes of [`node_down::outdated`].
+    saves_outdated: bool,
 }
 
 /// Its run has the keys where we assume them, so we quote no loss from it.
@@ -213,20 +215,15 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         .failure
         .iter()
         .flat_map(|why| without_way(imported, why.clone()));
+    // The operator will start them when the repairs are done.
+    let save = node_down::save_outdated(imported)
+        .filter(|_| !way.saves_outdated && !way.remedies.is_empty());
     failure
-        .chain(save_outdated(imported, way))
+        .chain(save)
         .chain(own.into_iter().flatten())
         .chain(otherwise)
         .chain(ask_all)
         .collect()
-}
-
-/// For the stopped nodes of other shards. The operator will start them too when the repair is done.
-fn save_outdated(imported: &Imported<'_>, way: &Way) -> Option<NextStep> {
-    let repair = &way.remedies.first()?.change;
-    let mut names = node_down::outdated(imported);
-    names.retain(|name| !repair.names(name));
-    Some(Chore::of(Kind::SaveFiles, names)?.step(imported))
 }
 
 /// Whatever the operator tries instead must not overwrite the files of a stopped node.
@@ -337,8 +334,12 @@ fn way(
         return Way::default();
     };
     if !as_it_is.needs_copies() {
+        let remedies = as_it_is.remedies(returns::bring_back);
+        // Only the start of all stopped nodes gives the remedies a condition.
+        let starts_all = remedies.iter().any(|remedy| remedy.when.is_some());
         return Way {
-            remedies: as_it_is.remedies(returns::bring_back),
+            remedies,
+            saves_outdated: starts_all,
             ..Way::default()
         };
     }
@@ -350,6 +351,7 @@ fn way(
         failure: result.as_ref().err().map(no_safe_way),
         remedies: Vec::from_iter(result),
         otherwise: chosen.otherwise(),
+        saves_outdated: true,
     }
 }
 

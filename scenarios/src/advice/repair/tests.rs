@@ -125,3 +125,28 @@ fn after_a_power_loss_the_replica_of_a_wiped_master_is_saved_and_cannot_copy_it(
         ],
     );
 }
+
+/// Node 4 is no replica, but the dead master that m1 has replaced. Its name is still r1.
+fn with_former_master(text: &str) -> String {
+    let replica = format!("slave {} 0 0 1", id(1));
+    text.replace(&replica, "master,fail - 0 0 0")
+}
+
+#[test]
+fn a_former_master_of_another_shard_is_held_until_its_files_are_saved() {
+    let text = with_former_master(&without_r3(&[(3, ",fail")]));
+    let text = text.replace("connected 10923", "disconnected 10923");
+    let of_former = format!("slot=0 {APPENDED}");
+    let known = with_looks(cluster(&text), &[(3, APPENDED), (4, &of_former)]);
+    let way = way(&known);
+    says_in_order(
+        &way,
+        &[
+            "Keep the replica r1 stopped",
+            "Start the master m3",
+            "Copy the files of r1 to",
+            "Now r1 may start",
+        ],
+    );
+    assert_eq!(way.matches("Copy the files").count(), 1, "{way}");
+}

@@ -10,7 +10,7 @@ use redrill_sim::judge::cluster_state::Obstacle;
 use super::older_than_replica;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::{ask_for_plan, save_files, warning};
+use crate::diagnosis::phrases::{COPY, ask_for_plan, save_files, warning};
 use crate::drill::Condition;
 use crate::import::facts::former_masters::FormerMaster;
 use crate::import::facts::imported::Imported;
@@ -102,7 +102,7 @@ pub(crate) fn outdated<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
     names.unwrap_or_default()
 }
 
-fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+pub(crate) fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
     let names = outdated(imported);
-    (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))))
+    (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))).command(COPY))
 }

@@ -3,8 +3,9 @@
 use redrill_reports::diagnostics::NextStep;
 
 use super::{Shell, UnknownNode};
-use crate::advice::change::chore::{COPY, Chore, Kind, Role};
+use crate::advice::change::chore::{Chore, Kind, Role};
 use crate::advice::script::kubectl;
+use crate::diagnosis::phrases::COPY;
 
 impl Shell<'_> {
     pub(crate) fn step_of(&self, chore: &Chore) -> Result<NextStep, UnknownNode> {
