@@ -1,5 +1,6 @@
 //! Finds the one way out for a cluster that is down now, and tries it.
 
+use indexmap::IndexSet;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::as_it_is::{self, AsItIs, Remedy};
@@ -234,9 +235,12 @@ fn without_way(imported: &Imported<'_>, why: NextStep) -> Vec<NextStep> {
         .flat_map(|shard| &shard.copies);
     let stopped = copies.filter(|copy| copy.can_serve() && imported.may_start(copy));
     let names = imported.names(stopped.map(|copy| copy.node));
-    let mut steps = Chore::steps(&[Kind::SaveFiles], &names, imported);
-    steps.push(why);
-    steps
+    let names: IndexSet<&str> = names
+        .into_iter()
+        .chain(node_down::outdated(imported))
+        .collect();
+    let save = Chore::of(Kind::SaveFiles, names).map(|save| save.step(imported));
+    save.into_iter().chain([why]).collect()
 }
 
 fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {

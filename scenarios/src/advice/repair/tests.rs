@@ -150,3 +150,12 @@ fn a_former_master_of_another_shard_is_held_until_its_files_are_saved() {
     );
     assert_eq!(way.matches("Copy the files").count(), 1, "{way}");
 }
+
+#[test]
+fn a_former_master_is_saved_also_if_there_is_no_repair() {
+    let known = cluster(&with_former_master(&too_large()));
+    says_in_order(
+        &way(&with_looks(known, &[(4, &format!("slot=0 {APPENDED}"))])),
+        &["Copy the files of m3 and r1 to", "tries no repairs"],
+    );
+}
