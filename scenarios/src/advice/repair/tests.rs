@@ -159,3 +159,22 @@ fn a_former_master_is_saved_also_if_there_is_no_repair() {
         &["Copy the files of m3 and r1 to", "tries no repairs"],
     );
 }
+
+#[test]
+fn a_former_master_is_saved_with_a_command_unless_it_is_gone() {
+    let of_trouble = |known: &RealCluster| {
+        let troubles = known.diagnose(&[]).unwrap().diagnosis.troubles;
+        troubles.into_iter().map(lines).collect::<String>()
+    };
+    let whole = with_former_master(&list(&[]));
+    let with_gap = whole.replace("10923-16383", "10923-16000");
+    let with_gap = format!("{with_gap}cluster_state:fail\ncluster_slots_assigned:16001\n");
+    let cases: [(_, fn(&RealCluster) -> String); 2] = [(whole, of_trouble), (with_gap, way)];
+    for (text, steps) in cases {
+        let gone = steps(&told(cluster(&text), &[], &[&id(4)]));
+        assert!(!gone.contains("Copy the files"), "{gone}");
+        let stopped = steps(&cluster(&text));
+        says_in_order(&stopped, &["Copy the files of r1 to", "cp -a"]);
+        assert_eq!(stopped.matches("Copy the files").count(), 1, "{stopped}");
+    }
+}

@@ -8,7 +8,6 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use super::promotions::{self, Keys};
 use super::returned_slots::Return;
 use crate::advice::change::Change;
-use crate::advice::change::chore::{Chore, Kind};
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::unowned_slots;
 use crate::layout::Layout;
@@ -177,12 +176,6 @@ impl Assignment<'_> {
             .chain(self.replicas_with_more_keys().unwrap_or_default());
         change.stakes.memory.extend(at_risk.map(str::to_owned));
         change.cautions.extend(self.of_uncounted_replica());
-        let former_masters = self
-            .imported
-            .names_if(|named| named.is_lost && named.lacks_shard);
-        change
-            .afterwards
-            .extend(former_masters.and_then(|names| Chore::of(Kind::SaveFiles, names)));
         let returned = Return {
             imported: self.imported,
             heir: self.heir,

@@ -96,8 +96,10 @@ pub(crate) fn outdated<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
         // A look moves such a node to its present shard, so we ask the lists.
         let views = imported.known.views.iter();
         let mut masters = views.filter_map(|view| view.line(named.node.id)?.replica_of);
-        let was_master = named.has(NodeFlags::MASTER) && !named.owns_slots();
-        named.is_lost && !named.is_added && (was_master || masters.any(is_replaced))
+        let was_master = named.lacks_shard || named.has(NodeFlags::MASTER) && !named.owns_slots();
+        let may_start =
+            named.is_lost && !named.is_added && !imported.known.told.is_gone(named.node.id);
+        may_start && (was_master || masters.any(is_replaced))
     });
     names.unwrap_or_default()
 }
