@@ -2,13 +2,16 @@
 //!
 //! Nodes that run do not reach or know each other, or disagree about slots or roles. That is normal for some seconds after
 //! a change. If it lasts, check that each node reaches the announced address and the cluster bus port of all others. A
-//! forced failover in this state gives slots two masters.
+//! forced failover in this state gives slots two masters. If redrill has asked the nodes, and each of the two has a quorum
+//! in its own list, that is an outage: the clients of one master miss the writes to the other.
+
+use std::collections::BTreeMap;
 
 use indexmap::IndexSet;
 use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::checkers::describe_slots;
-use redrill_sim::judge::cluster_state::{Role, State, Stop, Unfit};
+use redrill_sim::judge::cluster_state::{Quorum, Role, State, Stop, Unfit};
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{MOST_NAMED, problem, some_of, warning};
@@ -36,7 +39,41 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         };
         Reason::new(codes::NODES_DISAGREE, sentence(imported, found), [unless])
     });
-    each.collect()
+    each.chain(split_brain(imported)).collect()
+}
+
+/// A replaced master that is cut off usually loses its quorum, and refuses its clients. It does not if its own list still
+/// counts enough masters, such as one without an address, which it never suspects.
+fn split_brain(imported: &Imported<'_>) -> Option<Reason> {
+    let known = imported.known;
+    // Saved lists can be from before and after a failover.
+    if known.asked.is_none() || !known.has_two_masters() {
+        return None;
+    }
+    let serving = imported.nodes.iter().filter_map(|named| {
+        let view = known.view_of(named.node.id)?;
+        let voters = view.nodes.iter().filter(|line| !line.slots.is_empty());
+        let quorum = Quorum::among(voters, |line| {
+            !line.flags.intersects(NodeFlags::FAIL | NodeFlags::PFAIL)
+        });
+        let own = view.line(named.node.id)?;
+        quorum.is_met().then_some((&named.name, own))
+    });
+    let mut owners = BTreeMap::new();
+    for (name, own) in serving {
+        if let Some(other) = own.slots.iter().find_map(|slot| owners.insert(slot, name)) {
+            let sentence = sentence!(
+                "{} are masters of the same slots, and each has a quorum in its own list",
+                Sentence::nodes([other, name])
+            );
+            return Some(Reason::new(
+                codes::NODES_DISAGREE,
+                sentence,
+                [Unless::ItPasses],
+            ));
+        }
+    }
+    None
 }
 
 /// Whether the state has a master that takes no writes because of it.
