@@ -123,7 +123,7 @@ fn clients_and_results_ignore_a_second_cluster() {
         let text = summary.explanations.join("\n");
         assert!(summary.failures.is_empty(), "{:?}", summary.failures);
         assert!(
-            text.starts_with("Shard m1 was down") && !text.contains("s1"),
+            text.starts_with("Commands for m1's shard failed") && !text.contains("s1"),
             "{text}"
         );
     }

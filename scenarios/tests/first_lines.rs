@@ -44,8 +44,8 @@ fn nodes_that_all_moved_never_find_each_other() {
     let parts = [
         "The cluster does not recover by itself",
         "old addresses of m1, m2 and m3",
-        "The whole cluster was down",
-        "did not recover",
+        "Commands for all shards failed",
+        "did not end by itself",
         "CLUSTER MEET",
     ];
     assert_says(&drill(&steps), false, &parts);
@@ -113,21 +113,28 @@ fn a_master_that_is_paused_during_an_outage_is_back_after_its_pause() {
         r#"after = "failover auth granted"; stall = "m2"; for = "2s""#,
     ];
     let parts = [
-        "m2 was back after 2.00 s",
-        "m2 was healthy, but cluster-require-full-coverage",
+        "m2 sleeps (DEBUG SLEEP 2)",
+        "m2 was back within cluster-node-timeout",
     ];
     let slow = drill(&steps).replace("timeout = 2000", "timeout = 15000");
     assert_says(&slow, true, &parts);
 }
 
 #[test]
-fn refusals_that_outlast_the_outage_of_their_cause_say_so() {
+fn refusals_that_outlast_the_outage_of_their_cause_have_their_whole_length() {
     let crash = r#"at = "5s"; crash = ["m1", "r1"]; restart-after = "15s"; expect = "no-failover""#;
     let slow = drill(&[crash]).replace("timeout = 2000", "timeout = 8000");
-    assert_says(&slow, true, &["Meanwhile", "That went on for"]);
+    assert_says(
+        &slow,
+        true,
+        &[
+            "failed for 17 s",
+            "spread to all other shards for 16 to 22 s",
+        ],
+    );
     let (text, _) = first_lines(&drill(&[crash]));
     assert!(
-        text.contains("Meanwhile") && !text.contains("went on"),
+        text.contains("failed for 17 s") && text.contains("spread to all other shards for 1"),
         "{text}"
     );
 }
@@ -139,7 +146,11 @@ const RESHARD: &str =
 fn only_the_shard_that_went_on_refusing_is_said_to() {
     let text = drill(&[RESHARD, r#"after = "slot 50 is imported"; crash = "m1""#]);
     let slow = text.replace("timeout = 2000", "timeout = 5000");
-    assert_says(&slow, false, &["On m2, that went on for at least"]);
+    assert_says(
+        &slow,
+        false,
+        &["Commands for m2's shard failed", "did not end by itself"],
+    );
 }
 
 #[test]
@@ -156,8 +167,8 @@ fn an_optional_reshard_that_stops_halfway_passes_and_says_so() {
 fn an_outage_until_the_end_says_what_would_end_it() {
     let steps = [r#"at = "5s"; crash = ["m1", "m2"]; expect = "no-failover""#];
     let parts = [
-        "Shards m1 and m2 were down for at least 55.0 s, until the drill undid all faults",
-        "2 of the 3 masters with slots must agree, and only 1 was left",
+        "the shards of m1 and m2 failed for 55 s, and that was not over when the drill ended",
+        "An election needs 2 of the 3 masters, and only 1 could vote",
         "When the drill ended: m1 and m2 do not run",
         "If the nodes that were down do not return",
         "CLUSTER FAILOVER TAKEOVER",
@@ -172,12 +183,11 @@ fn a_short_pause_does_not_explain_a_long_outage() {
         r#"at = "5500ms"; crash = ["m1", "m3"]; expect = "no-failover""#,
     ];
     let (text, _) = first_lines(&drill(&steps));
-    assert!(!text.contains("none was left"), "{text}");
+    assert!(!text.contains("No master was left"), "{text}");
     let steps = [&steps[0].replace("1s", "3s"), steps[1]];
     let (text, _) = first_lines(&drill(&steps));
-    let wanted = "Shard m2 was down for 3.00 s (step 1: m2 was paused)";
+    let wanted = "Commands for m2's shard failed for 3.0 s. The fault was step 1: m2 sleeps";
     assert!(text.contains(wanted), "{text}");
-    assert_eq!(text.matches("was back").count(), 1, "{text}");
     let without_files = r#"at = "5s"; crash = "all"; restart-after = "3s"; disk = "empty""#;
     let (text, _) = first_lines(&drill(&[without_files]));
     assert!(!text.contains("was back"), "{text}");
@@ -199,9 +209,8 @@ fn slots_without_an_owner_stop_the_whole_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER DELSLOTSRANGE 0 100"; on = "all""#];
     let parts = [
         "No node owns slots 0-100",
-        "Shard m1 (only slots 0-100) was down",
-        "all other shards refused writes",
-        "cluster-require-full-coverage",
+        "m1's shard (only slots 0-100) for 55 s",
+        "spread to all other shards",
         "CLUSTER ADDSLOTSRANGE 0 100",
     ];
     assert_says(&drill(&steps), false, &parts);
@@ -211,8 +220,8 @@ fn slots_without_an_owner_stop_the_whole_cluster() {
 fn a_master_that_is_back_soon_needs_no_replica() {
     let steps = [r#"at = "5s"; crash = "m1"; restart-after = "1500ms"; expect = "no-failover""#];
     let parts = [
-        "m1 was back after 1.50 s, before a replica could be elected",
-        "its cluster state was not ok yet",
+        "failed for 3.5 s",
+        "m1 was back within cluster-node-timeout, so no replica took over",
     ];
     assert_says(&drill(&steps), true, &parts);
 }
@@ -222,10 +231,9 @@ fn other_shards_suffer_too() {
     let steps =
         [r#"at = "5s"; crash = ["m1", "r1"]; restart-after = "20s"; expect = "no-failover""#];
     let parts = [
-        "Shard m1 was down for 2",
-        "the replicas were down or cut off too",
-        "Meanwhile all other shards refused writes for",
-        "because cluster-require-full-coverage is yes",
+        "Commands for m1's shard failed for 22 s",
+        "The outage spread to all other shards for 17 s",
+        "The replica r1 was unavailable too",
     ];
     assert_says(&drill(&steps), true, &parts);
 }
@@ -235,9 +243,8 @@ fn one_patient_master_delays_a_failover() {
     let slow = "[config.m2]\ncluster-node-timeout = 15000\n";
     let steps = [r#"at = "5s"; crash = "m1""#];
     let parts = [
-        "r1 took over only after",
-        "2 of the 3 masters must agree",
-        "m2 suspects a node only after 15.0 s",
+        "r1 took over, but late",
+        "The majority needed m2, whose cluster-node-timeout is 15 s",
     ];
     assert_says(&(drill(&steps) + slow), true, &parts);
 }
@@ -251,15 +258,15 @@ fn an_earlier_election_delays_the_next_one() {
     ];
     let text = drill(&steps).replace("2000", "10000").replace("60s", "75s");
     let parts = [
-        "r1 took over only after",
+        "r1 took over, but late",
         "r1 had asked for votes",
         "The cause is the known bug redis-3770",
-        "Engines without it: valkey-8.0",
+        "Versions without it: valkey-8.0",
     ];
     assert_says(&text, true, &parts);
     let fixed = format!("engine = \"valkey-8.1\"\n{text}");
     let (text, _) = first_lines(&fixed);
-    assert!(!text.contains("only after"), "{text}");
+    assert!(!text.contains("but late"), "{text}");
 }
 
 #[test]
@@ -331,7 +338,7 @@ fn only_the_replica_with_another_setting_may_not_take_over() {
     let steps = [r#"at = "5s"; crash = "m1"; expect = "no-failover""#];
     let text = drill(&steps) + "[config.r1]\ncluster-replica-no-failover = \"yes\"\n";
     let parts = [
-        "r1 had cluster-replica-no-failover set",
+        "r1 has cluster-replica-no-failover yes",
         "r1 does not take over",
     ];
     assert_says(&text, true, &parts);
@@ -414,18 +421,15 @@ fn the_library_explains_itself() {
     let parts = [
         (
             "even-split",
-            "3 of the 4 masters with slots must agree, and only 2 were left",
+            "needs 3 of the 4 masters, and only 2 could vote",
         ),
         (
             "replica-resync",
-            "r1 took over only after 30.6 s, because r1 loaded the data of a full sync",
+            "r1 took over, but late. r1 was still loading a full sync",
         ),
-        ("minority-partition", "step 1: the network was split"),
-        ("third-of-masters", "more were down"),
-        (
-            "timeout-too-low",
-            "no contact with a majority of the masters",
-        ),
+        ("minority-partition", "step 1: The network cuts off zone a"),
+        ("third-of-masters", "and 6 more failed"),
+        ("timeout-too-low", "without a majority of the masters"),
     ];
     for (name, part) in crate::sample(parts, 3) {
         assert_library_says(name, part);
@@ -468,8 +472,8 @@ fn a_whole_cluster_without_power_is_one_story() {
         r#"at = "5s"; crash = "all"; how = "power-off"; restart-after = "30s"; expect = "no-failover""#,
     ];
     let parts = [
-        "The whole cluster was down for 32.0 s",
-        "m1, m2 and m3 were back after 30.0 s",
+        "Commands for all shards failed for 32 s",
+        "All nodes lose power",
     ];
     assert_says(&drill(&steps), true, &parts);
 }
@@ -483,7 +487,7 @@ fn a_changed_node_timeout_explains_a_late_failover() {
     assert_says(
         &drill(&steps),
         true,
-        &["m2 suspects a node only after 20.0 s"],
+        &["m2, whose cluster-node-timeout is 20 s"],
     );
 }
 
@@ -519,7 +523,7 @@ fn a_link_that_loses_everything_is_cut() {
     assert_says(
         &drill(&steps),
         true,
-        &["Shard m1 was down for", "(step 1", "r1 took over"],
+        &["Commands for m1's shard failed", "Step 1", "r1 took over"],
     );
 }
 
@@ -529,23 +533,25 @@ fn two_firewall_rules_together_cut_a_master_off() {
         r#"at = "5s"; block = { from = "all", to = "m1" }; port = "bus"; for = "15s""#,
         r#"at = "6s"; block = { from = "m1", to = "all" }; port = "bus"; for = "15s""#,
     ];
-    assert_says(&drill(&steps), true, &["r1 replaced m1 (step 2)"]);
+    assert_says(&drill(&steps), true, &["r1 replaced m1."]);
+    let outcome = Drill::parse(&drill(&steps)).unwrap().run().unwrap();
+    assert_eq!(outcome.summary.measures()[0].failovers[0].step, Some(1));
 }
 
 #[test]
 fn a_closed_client_port_stops_clients_and_replication_but_causes_no_failover() {
     let drill = drill(&[r#"at = "5s"; cut = "m1"; port = "client"; for = "15s""#]);
     let parts = [
-        "Shard m1 was down for 15.0 s",
-        "m1 could not be reached",
-        "r1 could not reach m1 for 15.0 s",
+        "Commands for m1's shard failed for 15 s",
+        "No client could reach m1",
+        "r1 could not reach m1 for 15 s",
     ];
     assert_says(&drill, false, &parts);
     let only_client = drill.replace(r#"cut = "m1""#, r#"cut = "c1""#);
     assert_says(
         &only_client,
         true,
-        &["c1 could not use m1 for 1", "the network did not let"],
+        &["Client c1 was cut off from m1 for 15 s"],
     );
 }
 
@@ -554,7 +560,9 @@ fn a_master_without_memory_is_down_until_an_operator_helps() {
     let steps = [r#"at = "5s"; run = "CONFIG SET maxmemory 1"; on = "m1""#];
     let parts = [
         "does not recover by itself",
-        "Shard m1 was down for at least 55.0 s",
+        "Writes to m1's shard failed for 55 s",
+        "Reads still worked",
+        "m1 answered writes with OOM",
         "CONFIG SET maxmemory 0",
     ];
     assert_says(&drill(&steps), false, &parts);
@@ -565,7 +573,7 @@ fn a_promoted_replica_refuses_writes_if_it_needs_a_replica_itself() {
     let drill = drill(&[r#"at = "5s"; crash = "m1""#])
         .replace("[config]", "[config]\nmin-replicas-to-write = 1");
     let parts = [
-        "r1 refused writes because it had fewer replicas",
+        "r1 answered writes with NOREPLICAS",
         "CONFIG SET min-replicas-to-write 0",
     ];
     assert_says(&drill, false, &parts);
@@ -578,8 +586,8 @@ fn a_replica_that_deletes_its_data_is_marked_fail_unless_it_does_so_lazily() {
         &drill,
         true,
         &[
-            "r1 was marked FAIL",
-            "deleted its old data",
+            "r1 was marked as FAIL",
+            "delete its old data",
             "replica-lazy-flush",
         ],
     );
@@ -604,7 +612,8 @@ fn shards_that_allow_reads_when_down_refuse_only_writes() {
         "[config]",
         "[config]\ncluster-allow-reads-when-down = \"yes\"",
     );
-    assert_says(&reads, true, &["all other shards refused writes"]);
+    assert_says(&reads, true, &["spread to the writes of all other shards"]);
+    assert_says(&down, true, &["The outage spread to all other shards"]);
 }
 
 #[test]
@@ -613,7 +622,7 @@ fn a_master_without_a_replica_for_most_of_the_drill_has_a_line() {
     assert_says(
         &early,
         true,
-        &["m1 had no replica in sync for 55.0 s of the drill's 60.0 s"],
+        &["m1 had no replica in sync for 55 s of the drill"],
     );
     assert_eq!(first_lines(&early.replace("5s", "45s")).0, "");
 }
@@ -694,9 +703,9 @@ fn an_outage_without_an_election_has_a_reason() {
         "at = '2s'; restart = 'r1'",
     ];
     let reasons = [
-        "since its start",
-        "marked m1 FAIL by then",
-        "asked for votes by then",
+        "r1 had restarted",
+        "back before the other masters had agreed on FAIL",
+        "back before the election began",
     ];
     for (before, end, wanted) in [
         (&never_synced[..], "crash = 'm1'; restart-after = '5s'", 0),
@@ -732,9 +741,7 @@ fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
             &takeover,
         ];
         let (text, passed) = first_lines(&drill(&steps));
-        // Two similar outages share a sentence.
-        let names_r1 =
-            text.contains("r1 took over by command") || text.contains("r1 and r2 took over.");
+        let names_r1 = text.contains("r1 took over because of CLUSTER FAILOVER");
         assert!(passed && names_r1, "at {at} s: {text}");
     }
 }
@@ -743,7 +750,7 @@ fn a_takeover_that_rescues_a_cluster_passes_whenever_it_comes() {
 fn a_step_that_only_prolongs_an_outage_is_not_given_as_its_beginning() {
     let stall = r#"at = "5s"; stall = "m1"; how = "sigstop"; for = "1500ms"; expect = "any""#;
     let crash = r#"at = "6400ms"; crash = "m1""#;
-    let says = "(step 2: m1 was killed; the outage had begun 1.40 s before that)";
+    let says = "step 2: m1 is killed. The outage had begun 1.4 s before that";
     assert_says(&drill(&[stall, crash]), true, &[says]);
     assert!(!first_lines(&drill(&[crash])).0.contains("had begun"));
 }

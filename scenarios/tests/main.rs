@@ -39,6 +39,14 @@ mod supervisors;
 mod sweep_advice;
 mod weather_rates;
 
+/// Results wrap their sentences.
+fn one_line(text: impl ToString) -> String {
+    text.to_string()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
 /// Each `nth` of a long comparison, or all of it with `LONG_TESTS`, as in `.ci/long`. `PROPTEST_RNG_SEED` chooses the sample.
 fn sample<T>(all: impl IntoIterator<Item = T>, nth: usize) -> impl Iterator<Item = T> {
     let nth = std::env::var_os("LONG_TESTS").map_or(nth, |_| 1);

@@ -49,8 +49,8 @@ fn a_failover_belongs_to_its_step_although_the_master_woke_before() {
     let long = run("", &[&stall(9000.0)]);
     let short = run("", &[&stall(measures(&long).failovers[0].won_ms - 200.0)]);
     assert_eq!(short.outcome.exit_code(), 0);
-    assert!(short.explanations[0].contains("but then r1 took over"));
-    assert!(!long.explanations[0].contains("was back"));
+    assert!(short.explanations[0].contains("m1 came back, but r1 took over anyway"));
+    assert!(!long.explanations[0].contains("came back"));
 }
 
 #[test]
@@ -82,7 +82,10 @@ fn a_master_that_keeps_the_writes_of_its_clients_is_serving() {
     assert!(short.markdown().contains("Writes lost? no"));
     let long = run("", &[&split("10s")]);
     assert_eq!(measures(&long).outages[0].from_ms, 3000.0);
-    assert!(long.explanations[0].contains("m1 still accepted writes"));
+    assert!(
+        long.markdown().contains("m1 keeps answering OK")
+            && !short.markdown().contains("keeps answering")
+    );
     assert!(long.markdown().contains("Writes lost? yes"));
 }
 
@@ -201,10 +204,10 @@ fn a_late_takeover_is_told_as_a_command() {
     let takeover = "at = '15s'; run = 'CLUSTER FAILOVER TAKEOVER'; on = 'r1'";
     let text = run("", &[crash, takeover]).markdown();
     assert!(
-        text.contains("r1 took over by command after 12.0 s"),
+        text.contains("r1 took over because of CLUSTER FAILOVER"),
         "{text}"
     );
-    assert!(text.contains("r2 took over only after"), "{text}");
+    assert!(text.contains("r2 took over, but late"), "{text}");
 }
 
 #[test]
@@ -212,7 +215,7 @@ fn each_side_of_a_partition_has_its_own_sentence() {
     let split = "at = '3s'; partition = [['m1', 'c1'], 'rest']; for = '1900ms'";
     let text = run("", &[split]).explanations.concat();
     assert!(
-        text.contains("c2 could not use m1 for") && !text.contains("c1 and c2"),
+        text.contains("Client c2 was cut off from m1 for") && !text.contains("c1 and c2"),
         "{text}"
     );
 }

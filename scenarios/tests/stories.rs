@@ -5,6 +5,8 @@ use std::sync::OnceLock;
 use redrill::Drill;
 use redrill::reports::remedies::{Harm, Remedies};
 
+use crate::one_line;
+
 const SPLIT: &str = "step = [{ at = '2s', partition = [['m1', 'c1'], 'rest'], for = '9s' }]";
 
 fn drill(keys: &str) -> Drill {
@@ -13,13 +15,6 @@ fn drill(keys: &str) -> Drill {
     Drill::parse(&format!("{start}\n{keys}"))
         .unwrap()
         .without_repairs()
-}
-
-fn one_line(text: impl ToString) -> String {
-    text.to_string()
-        .split_whitespace()
-        .collect::<Vec<_>>()
-        .join(" ")
 }
 
 fn told(drill: &Drill) -> String {
@@ -37,29 +32,26 @@ fn titles(found: &Remedies) -> Vec<&str> {
 #[test]
 fn each_sentence_is_in_its_own_story_and_in_no_other() {
     let cases = [
-        (
-            SPLIT,
-            "m1 became a replica. The writes were lost (split-brain)",
-        ),
+        (SPLIT, "The resync erases the writes that only m1 had"),
         (
             "data.size = '2GB'\nconfig.repl-diskless-sync-delay = 0\nstep = [{ at = '1s', resync = 'r1' }, { at = '4s', crash = 'm1', restart-after = '1s' }]",
-            "r1 was still in a sync",
+            "r1 has not finished its sync",
         ),
         (
             "step = [{ at = '2s', crash = ['m1', 'r1'] }]",
-            "That restart came from the end of the drill",
+            "That came only when the drill ended",
         ),
         (
             "step = [{ at = '1s', cut = ['m1', 'm2'], for = '9s' }]",
-            "m3, r1, r2 and r3 reached only a minority",
+            "r3 could not reach a majority of the masters",
         ),
         (
             "step = [{ at = '1s', stall = ['m1', 'm2'], for = '9s' }]",
-            "m1 and m2 were down or cut off",
+            "An election needs 2 of the 3 masters",
         ),
         (
             "step = [{ at = '1s', partition = ['m1', 'r1'] }]",
-            "m1 had no replica in sync for 13.0 s",
+            "m1 had no replica in sync for 13 s",
         ),
         (
             "step = [{ at = '1s', stall = 'm1', for = '12s' }, { at = '2s', crash = 'r1', disk = 'empty', restart-after = '1s' }]",
@@ -67,11 +59,11 @@ fn each_sentence_is_in_its_own_story_and_in_no_other() {
         ),
         (
             "supervisor.liveness = { check = 'ping', period = '1s', failures = 1 }\nstep = [{ at = '1s', stall = 'm1', for = '3s' }]",
-            " s m1 is stopped by its liveness probe",
+            " s Node m1 is stopped by its liveness probe",
         ),
         (
             "step = [{ at = '1s', fill-disk = 'm2', for = '9s' }, { at = '2s', run = 'CLUSTER FAILOVER', on = 'r1' }]",
-            "m2 ended itself",
+            "m2 exits with an error",
         ),
     ];
     for (keys, own) in cases {
@@ -93,9 +85,21 @@ fn a_story_names_a_second_step_only_if_that_has_mattered() {
         ("{ at = '5s', run = 'CLUSTER FAILOVER TAKEOVER', on = 'r1' }, { at = '1s', degrade = { between = ['m1', 'r1'], delay = '+400ms' } }".to_owned(), true),
     ] {
         let outcome = drill(&format!("step = [{steps}]")).simulate(&|_| ()).unwrap();
-        let story = outcome.summary.measures()[0].stories()[0].to_string();
-        assert_eq!(story.contains("Step 2: "), has_mattered, "{steps}\n{story}");
+        let mut events = outcome.summary.measures()[0].stories()[0].events.iter();
+        assert_eq!(events.any(|event| event.step == Some(1)), has_mattered, "{steps}\n{outcome}");
     }
+}
+
+#[test]
+fn a_short_pause_during_a_long_outage_of_other_shards_is_not_why_nobody_took_over() {
+    let pause = "{ at = '9s', stall = 'm3', for = '20ms' }";
+    let text = told(&drill(&format!(
+        "step = [{{ at = '1s', crash = ['m1', 'm2'] }}, {pause}]"
+    )));
+    assert!(
+        text.contains("m3 ran, but answered CLUSTERDOWN") && !text.contains("was back within"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -105,7 +109,11 @@ fn a_stalled_voter_stops_other_shards_only_after_the_node_timeout() {
             "step = [{{ at = '1s', crash = 'm1' }}, {{ after = 'Start of election', stall = 'm2', for = '{stall}' }}]"
         );
         let text = told(&drill(&steps).set("duration=30s").unwrap());
-        assert_eq!(text.contains("had lost their quorum"), is_blamed, "{text}");
+        assert_eq!(
+            text.contains("An election needs 2 of the 3 masters"),
+            is_blamed,
+            "{text}"
+        );
     }
 }
 
@@ -116,22 +124,29 @@ fn a_long_story_keeps_the_outage_of_other_shards_and_counts_all_lost_writes() {
     );
     let barred = told(&drill);
     assert!(
-        barred.contains("Meanwhile all other shards") && !barred.contains("in this run"),
+        barred.contains("spread to all other shards")
+            && barred.contains("14 writes were acknowledged and then lost"),
         "{barred}"
     );
-    let with_two_losses = told(
-        &drill
-            .set("config.cluster-replica-validity-factor=0")
-            .unwrap(),
+    let outcome = drill
+        .set("config.cluster-replica-validity-factor=0")
+        .unwrap()
+        .simulate(&|_| ())
+        .unwrap();
+    let run = outcome.summary.measures()[0];
+    let losses = run.stories().iter().filter(|story| story.lost_writes > 0);
+    let count = format!(
+        "{} writes were acknowledged and then lost",
+        run.lost_acked_writes
     );
     assert!(
-        with_two_losses.contains("in this run") && !with_two_losses.contains(", and lost"),
-        "{with_two_losses}"
+        losses.count() == 2 && one_line(&outcome).contains(&count),
+        "{outcome}"
     );
 }
 
 #[test]
-fn a_loss_belongs_to_the_outage_of_its_failover() {
+fn a_loss_has_the_events_of_its_failover_and_not_of_an_earlier_outage() {
     let outcome = Drill::from_library("upgrade-master-first")
         .unwrap()
         .without_repairs()
@@ -143,26 +158,25 @@ fn a_loss_belongs_to_the_outage_of_its_failover() {
         .iter()
         .find(|story| story.lost_writes > 0)
         .unwrap();
+    let text = loss.to_string();
     assert!(
-        loss.outages
-            .iter()
-            .all(|index| run.outages[*index].failed_over),
+        text.contains("r1 wins the election") && !text.contains("pauses all writes"),
         "{loss}"
     );
 }
 
 #[test]
-fn each_expectation_that_a_failure_suggests_lets_the_drill_pass() {
+fn the_expectation_that_a_failure_suggests_lets_the_drill_pass() {
     let drill = drill(
         "cluster.zones = ['a', 'b', 'c']\nconfig.min-replicas-to-write = 1\nstep = [{ at = '1s', crash = 'zone:b', restart-after = '11s' }]",
     );
     let text = told(&drill);
     let suggested: Vec<_> = text
-        .split("`expect = \"")
+        .split("add expect = \"")
         .skip(1)
         .filter_map(|rest| rest.split('"').next())
         .collect();
-    assert!(suggested.len() > 1, "{text}");
+    assert!(!suggested.is_empty(), "{text}");
     for expect in suggested {
         drill
             .clone()
@@ -182,7 +196,7 @@ fn a_lost_election_names_the_missing_vote_and_the_fault_of_its_links() {
             .without_repairs(),
     );
     assert!(
-        text.contains("(no answer came from m1)") && text.contains("Step 1: "),
+        text.contains("No vote arrived from m1") && text.contains("Step 1: "),
         "{text}"
     );
 }
@@ -199,14 +213,14 @@ fn old_data_are_the_obstacle_before_the_server_logs_that() {
             .unwrap(),
     );
     assert!(
-        text.contains("cluster-replica-validity-factor 1 allows")
-            && text.contains("cut off from its master for 39.0 s"),
+        text.contains("too long for cluster-replica-validity-factor 1")
+            && text.contains("has received no write for 39 s"),
         "{text}"
     );
 }
 
 #[test]
-fn many_seeds_have_the_story_of_the_largest_loss_and_the_number_of_runs_like_it() {
+fn many_seeds_have_the_story_of_the_largest_loss_and_the_number_of_runs_with_a_loss() {
     let outcome = drill(SPLIT).seeds(0..3).simulate(&|_| ()).unwrap();
     let text = one_line(&outcome);
     let most = outcome
@@ -216,9 +230,9 @@ fn many_seeds_have_the_story_of_the_largest_loss_and_the_number_of_runs_like_it(
         .map(|run| run.lost_acked_writes)
         .max()
         .unwrap();
-    assert!(text.contains(&format!("and lost {most} ")), "{text}");
-    assert_eq!(text.matches("Step 1: ").count(), 1, "{text}");
-    assert!(text.contains("3 of 3 runs went like this"), "{text}");
+    assert!(text.contains(&format!("up to {most} in one run")), "{text}");
+    assert_eq!(text.matches("The network cuts off").count(), 1, "{text}");
+    assert!(text.contains("Each of the 3 runs lost"), "{text}");
 }
 
 #[test]
@@ -259,8 +273,8 @@ fn a_key_has_the_story_of_its_own_writes() {
     let [written, other] = stories.get().unwrap();
     for words in [
         "2 acknowledged writes in the log, and lost 1.",
-        "`SET b old`, the last that was kept",
-        "`SET b new`.",
+        "`SET b old`, the last that is kept",
+        "`SET b new`, the first that is lost.",
     ] {
         assert!(written.contains(words), "{written}");
     }

@@ -68,7 +68,7 @@ impl<T> ByNode<T> {
         &all[..all.partition_point(|(at_us, _)| *at_us <= to_us)]
     }
 
-    pub(super) fn during(&self, node: NodeNumber, span: Span) -> &[(u64, T)] {
+    pub(crate) fn during(&self, node: NodeNumber, span: Span) -> &[(u64, T)] {
         let events = self.until(node, span.to_us);
         &events[events.partition_point(|(at_us, _)| *at_us < span.from_us)..]
     }

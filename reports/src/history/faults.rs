@@ -121,6 +121,11 @@ impl Faults {
         longest.filter(|_| 2 * total_us > span.length_us())
     }
 
+    /// The time in which a step or the weather was active. `None` if it hit nothing.
+    pub(crate) fn span(&self, source: FaultSource) -> Option<Span> {
+        self.sources.get(&source).map(|(_, span)| *span)
+    }
+
     pub(super) fn has_ended(&self, fault: Fault) -> bool {
         self.sources[&fault.source].1.has_ended()
     }

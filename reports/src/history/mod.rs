@@ -23,10 +23,11 @@ mod time;
 mod waits;
 
 use redrill_sim::checkers::{ClusterModel, Findings};
-use redrill_sim::trace::{NodeNumber, Trace};
+use redrill_sim::log::refusals::Refusals;
+use redrill_sim::trace::{Event, NodeNumber, Trace};
 
 pub(crate) use announcements::Announcements;
-pub(crate) use clients::{Clients, Hold, Window};
+pub(crate) use clients::{ClientError, Clients, Hold, Window};
 pub(crate) use elections::{Election, Elections, MasterLink, Masters};
 pub(crate) use failovers::Failover;
 pub(crate) use faults::Fault;
@@ -93,14 +94,20 @@ impl<'t> History<'t> {
     }
 
     fn read_log(&mut self) {
+        let mut refusals = Refusals::of(self.trace);
         for (index, record) in self.trace.records.iter().enumerate() {
+            let code = if let Event::Operation(operation) = &record.event {
+                refusals.take(operation)
+            } else {
+                None
+            };
             if !(self.model.now_us()..LATEST_US).contains(&record.at_us) {
                 continue;
             }
             self.times.observe(record);
             self.clients.troubles.observe(record);
             if self.part.includes(&record.event) {
-                self.clients.observe(record);
+                self.clients.observe(record, code);
             }
             if record.event.data().is_some() {
                 continue;

@@ -2,15 +2,20 @@
 //!
 //! Its conditions build on each other: the shard has a replica, a quorum of the masters can vote,
 //! they agree that the master has failed, a replica's data are recent enough, and it gets the votes.
-//! We name the first condition that was not met, and nothing that the log does not show.
+//! We name what still barred all replicas at the end, or else the first condition that was not met. We name nothing that the
+//! log does not show.
 
 use std::collections::BTreeSet;
 
 use redrill_sim::judge::cluster_state::Quorum;
+use redrill_sim::log::refusals::ErrorCode;
 use redrill_sim::succession::{Link, Refusal, Settings};
-use redrill_sim::trace::{Evidence, NodeNumber};
+use redrill_sim::trace::{Evidence, FailoverKind, FaultKind, NodeNumber, PauseKind};
 
-use super::{Absence, Election, Failover, History, MasterLink, Masters, NOTABLE_US, Span};
+use super::{
+    Absence, Cause, ClientError, Election, Failover, Fault, History, MasterLink, Masters,
+    NOTABLE_US, Span,
+};
 
 /// After `CLUSTER FORGET`, a node ignores gossip about that peer for so long.
 const BANNED_US: u64 = 60_000_000;
@@ -34,21 +39,26 @@ pub(crate) enum Obstacle {
     Displaced,
     /// No FAIL mark came, and we do not know that more time would have brought one.
     NeverMarked,
+    /// It ran a script, and had begun to answer its peers again.
+    Busy,
     NotMarked,
     NotAsked,
     Replicas(Vec<(NodeNumber, Unfit)>),
 }
 
+impl Obstacle {
+    /// Whether more time would have removed it.
+    pub(crate) const fn is_about_time(&self) -> bool {
+        matches!(self, Self::NotMarked | Self::NotAsked)
+    }
+}
+
 /// What kept one replica from taking over.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Unfit {
-    Absent {
-        for_us: u64,
-    },
+    Absent,
     NoFailover,
-    Loading {
-        for_us: u64,
-    },
+    Loading,
     NotSynced,
     NeverConnected(Settings),
     OldData {
@@ -73,7 +83,7 @@ impl History<'_> {
     pub(crate) fn obstacle(&self, absence: &Absence, until_us: u64) -> Option<Obstacle> {
         let span = Span::new(absence.span.from_us, until_us);
         let log = &self.elections;
-        let replicas = absence.replicas.iter().copied().filter(|replica| {
+        let mut replicas = absence.replicas.iter().copied().filter(|replica| {
             let followed = log
                 .followed
                 .during(*replica, span.until(until_us.saturating_sub(1)));
@@ -94,6 +104,9 @@ impl History<'_> {
             let moved = moved.and_then(|moved| Some(Obstacle::Migrated(moved.replica, moved.to?)));
             return moved.or(Some(Obstacle::NoReplica));
         }
+        if let Some(bars) = self.lasting_bars(absence.node, replicas.clone(), span) {
+            return Some(bars);
+        }
         if let Some(masters) = log.missing_quorum(span) {
             return Some(Obstacle::NoQuorum(masters));
         }
@@ -112,7 +125,11 @@ impl History<'_> {
         if let Some(voters) = self.forgetful_quorum(absence.node, span) {
             return Some(Obstacle::Forgotten(voters));
         }
-        let unfit = replicas.filter_map(|replica| Some((replica, self.unfit(replica, span)?)));
+        // The end of the drill starts dead replicas.
+        let before_end = span.until(until_us.saturating_sub(1));
+        let unfit = replicas
+            .clone()
+            .filter_map(|replica| Some((replica, self.unfit(replica, before_end)?)));
         let unfit: Vec<_> = unfit.collect();
         if unfit.len() == count {
             Some(Obstacle::Replicas(unfit))
@@ -125,12 +142,57 @@ impl History<'_> {
             Some(self.why_not_marked(absence, span))
         } else {
             let masters = log.masters.at(until_us.saturating_sub(1));
-            Some(if masters.quorum.is_met() {
-                Obstacle::NotAsked
-            } else {
+            let is_out = |replica| {
+                self.nodes
+                    .absence_at(replica, before_end.to_us)
+                    .is_some_and(|own| !own.is_cut_off)
+            };
+            Some(if !masters.quorum.is_met() {
                 Obstacle::NoQuorum(masters)
+            } else if replicas.all(is_out) {
+                Obstacle::ReplicasAbsent
+            } else {
+                Obstacle::NotAsked
             })
         }
+    }
+
+    /// If the quorum and all replicas were there at the end, and no replica would ever have asked for votes.
+    fn lasting_bars(
+        &self,
+        master: NodeNumber,
+        replicas: impl Iterator<Item = NodeNumber>,
+        span: Span,
+    ) -> Option<Obstacle> {
+        let last_us = span.to_us.saturating_sub(1);
+        if !self.elections.masters.at(last_us).quorum.is_met()
+            || self.forgetful(master, span).is_some()
+        {
+            return None;
+        }
+        let bars = replicas.map(|replica| {
+            let unfit = self.unfit(replica, span.until(last_us))?;
+            let lasts = matches!(
+                unfit,
+                Unfit::NoFailover
+                    | Unfit::NotSynced
+                    | Unfit::NeverConnected(_)
+                    | Unfit::OldData { .. }
+            );
+            (lasts && self.nodes.absence_at(replica, last_us).is_none()).then_some((replica, unfit))
+        });
+        bars.collect::<Option<_>>().map(Obstacle::Replicas)
+    }
+
+    /// When a client first got BUSY from a master during its absence.
+    pub(crate) fn busy_since_us(&self, absence: &Absence) -> Option<u64> {
+        let script = self.nodes.whole(
+            absence.node,
+            Cause::Stalled(PauseKind::Script),
+            absence.span,
+        )?;
+        self.clients
+            .first_with(ClientError::Reply(ErrorCode::Busy), &absence.slots, script)
     }
 
     fn why_not_marked(&self, absence: &Absence, span: Span) -> Obstacle {
@@ -151,6 +213,8 @@ impl History<'_> {
             Obstacle::Displaced
         } else if !masters.quorum.is_met() {
             Obstacle::NoQuorum(masters)
+        } else if self.busy_since_us(absence).is_some() {
+            Obstacle::Busy
         } else if span.length_us() > 2 * self.nodes.timeout_us(last_us) + NOTABLE_US
             || !absence.is_missed
             || has_forgotten_voter()
@@ -183,7 +247,15 @@ impl History<'_> {
     /// Why a failover took long.
     pub(crate) fn delay(&self, absence: &Absence, failover: &Failover) -> Option<Obstacle> {
         let winner = failover.promotion.node;
-        let span = Span::new(absence.span.from_us, failover.promotion.at_us - 1);
+        // The election that an operator forces says nothing about what the replica would have done.
+        let is_forced = failover.promotion.how != FailoverKind::Automatic
+            && failover.origin_us > absence.span.from_us;
+        let until_us = if is_forced {
+            failover.origin_us
+        } else {
+            failover.promotion.at_us
+        };
+        let span = Span::new(absence.span.from_us, until_us - 1);
         let of_winner = || {
             Some(Obstacle::Replicas(vec![(
                 winner,
@@ -193,9 +265,29 @@ impl History<'_> {
         let quorum = self.elections.missing_quorum(span).map(Obstacle::NoQuorum);
         self.forgetful(absence.node, span)
             .map(Obstacle::Forgotten)
+            .or_else(|| {
+                self.lasting_bars(absence.node, [winner].into_iter(), span)
+                    .filter(|_| is_forced)
+            })
             .or(quorum)
             .or_else(|| self.slow_voters(absence.node, span))
             .or_else(of_winner)
+    }
+
+    /// The step whose command made a node remove a master from its table.
+    pub(crate) fn command_that_forgot(
+        &self,
+        node: NodeNumber,
+        master: NodeNumber,
+        until_us: u64,
+    ) -> Option<Fault> {
+        let (at_us, _) = self
+            .elections
+            .forgotten
+            .until(master, until_us)
+            .iter()
+            .rfind(|(_, by)| *by == node)?;
+        self.last_fault(node, FaultKind::Run, *at_us)
     }
 
     /// The nodes that removed a master from their tables, if there are any.
@@ -256,10 +348,10 @@ impl History<'_> {
     /// The replica was out for most of the time.
     fn absent(&self, replica: NodeNumber, span: Span) -> Option<Unfit> {
         let absences = self.nodes.absences_during(replica, span).iter();
-        let for_us = absences
+        let for_us: u64 = absences
             .map(|absence| absence.span.within(span).length_us())
             .sum();
-        (2 * for_us > span.length_us()).then_some(Unfit::Absent { for_us })
+        (2 * for_us > span.length_us()).then_some(Unfit::Absent)
     }
 
     /// A replica does not ask for votes while it loads its master's data.
@@ -269,10 +361,7 @@ impl History<'_> {
             .iter()
             .rposition(|(_, link)| *link == MasterLink::Loading)?;
         let loaded_us = links.get(last + 1).map_or(span.to_us, |(at_us, _)| *at_us);
-        let loading = Span::new(links[last].0, loaded_us);
-        let for_us = loading.length_us();
-        (2 * span.until(loaded_us).length_us() > span.length_us())
-            .then_some(Unfit::Loading { for_us })
+        (2 * span.until(loaded_us).length_us() > span.length_us()).then_some(Unfit::Loading)
     }
 
     fn old_data(&self, replica: NodeNumber, span: Span, settings: Settings) -> Option<Unfit> {

@@ -113,7 +113,8 @@ impl Slots {
         own.map(SlotRange::count).sum()
     }
 
-    fn shard(&self, node: NodeNumber) -> NodeNumber {
+    /// The first master of the shard of a master.
+    pub(crate) fn shard(&self, node: NodeNumber) -> NodeNumber {
         self.inherited.get(&node).copied().unwrap_or(node)
     }
 

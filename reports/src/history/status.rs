@@ -39,6 +39,13 @@ pub(super) struct Status {
 }
 
 impl Nodes {
+    /// The longest time with this cause that touches a span. It goes on if the node is replaced meanwhile.
+    pub(crate) fn whole(&self, node: NodeNumber, cause: Cause, span: Span) -> Option<Span> {
+        let all = self.get(node)?.status.touching(span);
+        let meant = all.filter(|(own, status)| status.cause == Some(cause) && own.overlaps(span));
+        meant.map(|(own, _)| own).max_by_key(|own| own.length_us())
+    }
+
     pub(super) fn update_status(&mut self, model: &ClusterModel<'_>, node: NodeNumber) {
         let before = self.all[usize::from(node)].status.at(model.now_us());
         let cause = self.cause(model, node, before.cause);

@@ -63,14 +63,6 @@ pub(crate) struct Length {
 }
 
 impl Length {
-    /// A lower bound may be the longer one even if we saw less of it.
-    pub(crate) fn max(self, other: Self) -> Self {
-        Self {
-            us: self.us.max(other.us),
-            is_lower_bound: self.is_lower_bound || other.is_lower_bound,
-        }
-    }
-
     pub(crate) fn ms(self) -> f64 {
         ms(self.us)
     }
@@ -97,10 +89,16 @@ impl<T: Copy + PartialEq> Changes<T> {
 
     /// The values during a span, each with its part of the span.
     pub(crate) fn during(&self, span: Span) -> impl Iterator<Item = (Span, T)> {
+        self.touching(span)
+            .map(move |(own, value)| (own.within(span), value))
+    }
+
+    /// The same, each with all of its time.
+    pub(crate) fn touching(&self, span: Span) -> impl Iterator<Item = (Span, T)> {
         (self.index(span.from_us)..=self.index(span.to_us)).map(move |index| {
             let (from_us, value) = self.0[index];
             let to_us = self.0.get(index + 1).map_or(u64::MAX, |(at_us, _)| *at_us);
-            (Span::new(from_us, to_us).within(span), value)
+            (Span::new(from_us, to_us), value)
         })
     }
 

@@ -2,7 +2,9 @@
 
 pub mod advice;
 pub mod expectations;
+pub(crate) mod facts;
 #[doc(hidden)]
 pub mod lead;
 pub mod measures;
 pub mod summary;
+pub(crate) mod words;

@@ -39,6 +39,22 @@ pub fn labelled(mut label: &str, text: &str) -> String {
         .collect()
 }
 
+/// Like [`labelled`], but a number of seconds stays on the line of its unit.
+pub(crate) fn labelled_with_times(label: &str, text: &str) -> String {
+    const JOINER: &str = "\u{a0}";
+    let mut joined = String::new();
+    for word in text.split(' ') {
+        let is_unit = matches!(word.trim_end_matches(['.', ',', ':']), "s" | "ms");
+        joined += match joined.chars().next_back() {
+            None => "",
+            Some('0'..='9') if is_unit => JOINER,
+            Some(_) => " ",
+        };
+        joined += word;
+    }
+    labelled(label, &joined).replace(JOINER, " ")
+}
+
 /// Formats a duration in µs: `2.11 s`, `41 ms`, `0.3 ms`, `0 s`.
 pub(crate) fn length(length_us: u64) -> String {
     match length_us {

@@ -70,7 +70,11 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     if arguments.timeline {
         files::timeline(&trace).print();
     }
-    human::print(summary, folder, arguments.view);
-    output::result(&why.text(summary, None, arguments.view.details));
+    let context = human::Context {
+        folder,
+        sections: why.text(arguments.view.details),
+        ..human::Context::default()
+    };
+    human::print(summary, &context, arguments.view);
     Ok(exit)
 }

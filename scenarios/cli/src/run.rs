@@ -9,7 +9,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::reports::html::seed_folder;
 use redrill::reports::perfetto;
-use redrill::reports::summary::{DrillOutcome, Summary};
+use redrill::reports::summary::{Asker, DrillOutcome, Reader, Summary};
 use redrill::reports::text::grouped;
 use redrill::sim::WorldKind;
 use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
@@ -356,9 +356,18 @@ fn report(
                 .timelines
                 .iter()
                 .for_each(|(_, timeline)| timeline.print());
-            human::print(summary, folder, arguments.view);
-            output::result(&crate::why::lab_line(summary, drill, folder).unwrap_or_default());
-            output::result(&why.text(summary, Some(&drill.invocation()), arguments.view.details));
+            let invocation = drill.invocation();
+            let context = human::Context {
+                asker: Asker {
+                    reader: Reader::OfCommand,
+                    invocation: Some(&invocation),
+                    has_remedies: why.what_helps.is_some(),
+                },
+                folder,
+                lab: crate::why::lab_command(summary, drill, folder),
+                sections: why.text(arguments.view.details),
+            };
+            human::print(summary, &context, arguments.view);
             Ok(())
         }
         Format::Json => output::json(&Explained { summary, why }).map(|text| output::result(&text)),

@@ -1,12 +1,12 @@
-//! What `run` and `replay` add to a summary: the story of a key, what would help, and the commands that tell more.
+//! What `run` and `replay` add to a summary: the story of a key, what would help, and the command for the lab.
 
 use std::path::Path;
 
 use redrill::Drill;
 use redrill::reports::html::seed_folder;
 use redrill::reports::measures::Story;
-use redrill::reports::remedies::{Harm, Remedies};
-use redrill::reports::summary::{DrillOutcome, Invocation, Summary, command_line};
+use redrill::reports::remedies::Remedies;
+use redrill::reports::summary::{DrillOutcome, Summary, command_line};
 use serde::Serialize;
 
 /// In JSON, these are further fields of the summary.
@@ -27,56 +27,23 @@ pub(crate) struct Explained<'a> {
 }
 
 impl Why {
-    /// It follows the last lines of the summary. A saved log has no `invocation`.
-    pub(crate) fn text(
-        &self,
-        summary: &Summary,
-        invocation: Option<&Invocation>,
-        has_details: bool,
-    ) -> String {
-        let mut text = String::new();
-        if Harm::is_any_in(&summary.runs) && self.what_helps.is_none() {
-            let how = if invocation.is_some() {
-                "add"
-            } else {
-                "run the drill with"
-            };
-            text += &format!("remedy  {how} --what-helps\n");
-        }
-        text.extend(
-            tune_command(summary, invocation).map(|command| format!("tune    {command}\n")),
-        );
-        text.extend(self.story_of_key.iter().map(|story| format!("\n{story}")));
-        text.extend(
-            self.what_helps
-                .iter()
-                .map(|found| format!("\n{}", found.text(has_details))),
-        );
-        text
+    /// Each section begins with an empty line.
+    pub(crate) fn text(&self, has_details: bool) -> String {
+        let story = self.story_of_key.iter().map(|story| format!("\n{story}"));
+        let remedies = self
+            .what_helps
+            .iter()
+            .map(|found| format!("\n{}", found.text(has_details)));
+        story.chain(remedies).collect()
     }
 }
 
-/// It finds a node-timeout with which the longest pause would not have caused a failover.
-fn tune_command(summary: &Summary, invocation: Option<&Invocation>) -> Option<String> {
-    let pauses_ms = summary
-        .measures()
-        .into_iter()
-        .flat_map(|run| run.replaced_after_pauses_ms());
-    let seconds = (pauses_ms.copied().reduce(f64::max)? / 100.0)
-        .round()
-        .max(1.0)
-        / 10.0;
-    let mut words = vec!["redrill".to_owned(), "tune".to_owned()];
-    if let Some(invocation) = invocation {
-        words.push(invocation.drill.clone());
-        words.extend(invocation.overrides());
-    }
-    words.extend(["--pause".to_owned(), format!("{seconds}s")]);
-    Some(command_line(&words))
-}
-
-/// The line with the command that opens the worst run of a failed drill. The lab runs no programs, and chooses no world.
-pub(crate) fn lab_line(summary: &Summary, drill: &Drill, folder: Option<&Path>) -> Option<String> {
+/// The command that opens the worst run of a failed drill. The lab runs no programs, and chooses no world.
+pub(crate) fn lab_command(
+    summary: &Summary,
+    drill: &Drill,
+    folder: Option<&Path>,
+) -> Option<String> {
     let seed = summary
         .worst_seed()
         .filter(|_| summary.outcome != DrillOutcome::Pass)?;
@@ -98,5 +65,5 @@ pub(crate) fn lab_line(summary: &Summary, drill: &Drill, folder: Option<&Path>) 
             .find(|log| log.exists())?;
         words.push(log.display().to_string());
     }
-    Some(format!("lab     {}\n", command_line(&words)))
+    Some(command_line(&words))
 }

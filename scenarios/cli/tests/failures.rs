@@ -109,7 +109,7 @@ fn an_interrupted_run_says_so_in_its_headline_and_its_files() {
     assert_eq!(done.status.code(), Some(103));
     let out = String::from_utf8(done.stdout).unwrap();
     assert!(
-        out.contains("\nINCONCLUSIVE  the run was interrupted after"),
+        out.contains("\nINCONCLUSIVE  The run was interrupted after"),
         "{out}"
     );
     for (file, words) in [
@@ -117,7 +117,7 @@ fn an_interrupted_run_says_so_in_its_headline_and_its_files() {
             "junit.xml",
             r#"<error message="the run was interrupted after"#,
         ),
-        ("page.md", ": inconclusive\n\nthe run was interrupted after"),
+        ("page.md", "**INCONCLUSIVE** The run was interrupted after"),
         ("all/report.html", "failed; the run was interrupted after"),
         ("all/summary.json", r#""interrupted": true"#),
         ("all/summary.json", r#""outcome": "inconclusive""#),

@@ -77,7 +77,12 @@ fn a_rehearsal_finds_the_shard_on_one_host_and_the_risk_that_remains() {
         folder.path(),
         &other["command"].as_str().unwrap()["redrill ".len()..],
     );
-    assert!(again.out.contains("m2 to r2"), "{}{}", again.out, again.err);
+    assert!(
+        again.out.contains("r2 took over"),
+        "{}{}",
+        again.out,
+        again.err
+    );
     assert!(
         folder
             .path()

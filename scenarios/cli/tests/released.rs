@@ -293,7 +293,8 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
         let done = run(&folder, "replay run --out again");
         assert_eq!(done.code, 103, "{}", done.out);
         let unknown = "the event log does not contain what the drill expects";
-        assert!(done.out.contains(unknown), "{}", done.out);
+        let words = Vec::from_iter(done.out.split_whitespace()).join(" ");
+        assert!(words.contains(unknown), "{}", done.out);
         let (new, old) = (
             json(&folder, "again/summary.json"),
             json(&folder, "run/summary.json"),
@@ -307,7 +308,10 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
 
 #[test]
 fn an_event_log_of_0_2_still_gives_the_causes_of_its_lost_writes() {
-    let done = run(&saved_by("7bddc28"), "replay lost-writes --out again");
+    let done = run(
+        &saved_by("7bddc28"),
+        "replay lost-writes --out again --details",
+    );
     assert!(
         done.out.contains("14 not-persisted: m1 came back"),
         "{}",

@@ -47,15 +47,34 @@ fn a_passing_run_prints_a_summary_and_writes_all_files() {
     let folder = folder_with(KILL);
     let done = redrill(folder.path(), &["run", "kill.toml", "--seed", "3"]);
     assert_eq!((done.code, done.err.as_str()), (0, ""), "{}", done.out);
+    let details = redrill(
+        folder.path(),
+        &["run", "kill.toml", "--seed", "3", "--details"],
+    )
+    .out;
     for said in [
-        "PASS",
+        "r1 took over",
+        "\nPASS  ",
         "seed 3",
+        "redrill-out/kill-3/report.html",
+    ] {
+        assert!(
+            done.out.contains(said) && details.contains(said),
+            "{said}: {}",
+            done.out
+        );
+    }
+    for said in [
+        "Elections correct?",
         "m1 to r1",
         "acknowledged writes lost: 0",
         "met  failover-time max < 4s",
-        "redrill-out/kill-3/report.html",
+        "\ntrace ",
     ] {
-        assert!(done.out.contains(said), "{said}: {}", done.out);
+        assert!(
+            details.contains(said) && !done.out.contains(said),
+            "{said}: {details}"
+        );
     }
     for file in [
         "events.ndjson",
@@ -72,7 +91,10 @@ fn a_passing_run_prints_a_summary_and_writes_all_files() {
 #[test]
 fn replaying_a_saved_log_gives_the_same_results() {
     let folder = folder_with(KILL);
-    let done = redrill(folder.path(), &["run", "kill.toml", "--out", "first"]);
+    let done = redrill(
+        folder.path(),
+        &["run", "kill.toml", "--out", "first", "--details"],
+    );
     let trace = |text: &str| {
         let line = text.lines().find(|line| line.starts_with("trace "));
         line.unwrap().to_owned()
@@ -81,6 +103,7 @@ fn replaying_a_saved_log_gives_the_same_results() {
         folder.path(),
         &[
             "replay",
+            "--details",
             "first/events.ndjson",
             "--out",
             "second",
@@ -194,7 +217,8 @@ fn a_missed_expectation_is_exit_100_with_the_command_to_reproduce_it() {
     let done = redrill(folder.path(), &arguments);
     assert_eq!(done.code, 100, "{}", done.out);
     assert!(
-        done.out.contains("MISSED  an expectation was missed"),
+        done.out
+            .contains("\nMISSED  failover-time min > 9s: it was"),
         "{}",
         done.out
     );
@@ -206,7 +230,7 @@ fn a_missed_expectation_is_exit_100_with_the_command_to_reproduce_it() {
 fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
     let printed = |drill: &str| {
         let done = redrill(folder_with(drill).path(), &["run", "kill.toml"]);
-        done.out.replace('\n', " ")
+        done.out.split_whitespace().collect::<Vec<_>>().join(" ")
     };
     let split = KILL.replace(
         "crash = \"m1\"\nrestart-after",
@@ -214,26 +238,28 @@ fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
     );
     let text = printed(&split);
     assert!(
-        text.contains("lost, and the drill has no limit") && text.contains("add --what-helps"),
+        text.contains("PASS Only because the drill allows lost writes")
+            && text.contains("Add --what-helps"),
         "{text}"
     );
     for other in [
         KILL.to_owned(),
         split + "lost-acked-writes = \"max == 0\"\n",
     ] {
-        assert!(!printed(&other).contains("has no limit"), "{other}");
+        assert!(!printed(&other).contains("Only because"), "{other}");
     }
 }
 
 #[test]
-fn only_a_failover_after_a_pause_names_the_tune_command() {
+fn only_a_failover_after_a_pause_that_should_not_cause_one_names_that_pause() {
     let printed = |drill: &str| redrill(folder_with(drill).path(), &["run", "kill.toml"]).out;
-    let paused = printed(&KILL.replace("crash = \"m1\"\nrestart-after", "stall = \"m1\"\nfor"));
+    let paused = KILL.replace("crash = \"m1\"\nrestart-after", "stall = \"m1\"\nfor");
+    let unwanted = printed(&format!("{paused}failovers = 'count == 0'\n"));
     assert!(
-        paused.contains("redrill tune kill.toml --pause 6s"),
-        "{paused}"
+        unwanted.contains("redrill tune kill.toml --pause 6s"),
+        "{unwanted}"
     );
-    assert!(!printed(KILL).contains("redrill tune"));
+    assert!(!printed(&paused).contains("--pause") && !printed(KILL).contains("--pause"));
     assert!(!printed("duration = '2s'").contains("--what-helps"));
 }
 
@@ -345,7 +371,10 @@ fn a_failing_test_prints_the_command_to_reproduce_it() {
         outcome.assert_valid();
     });
     let message = *panic.unwrap_err().downcast::<String>().unwrap();
-    assert!(message.contains("expected < 1 s"), "{message}");
+    assert!(
+        message.contains("MISSED  failover-time max < 1s: "),
+        "{message}"
+    );
     assert!(message.contains("REDRILL_SEED=1 cargo test "), "{message}");
 }
 
@@ -468,7 +497,12 @@ fn a_failover_caused_by_weather_names_its_cause_in_both_worlds() {
     let log = walk(&folder.path().join("event")).remove(0);
     let done = redrill(folder.path(), &["replay", log.to_str().unwrap()]);
     assert_eq!(done.code, 0, "{} {}", done.out, done.err);
-    assert!(done.out.contains("m2 to r2"), "{}", done.out);
+    assert!(
+        done.out.contains("VM steal for 9.0 s: m2 stalls")
+            && done.out.contains("redrill tune --pause 9"),
+        "{}",
+        done.out
+    );
 }
 
 #[test]
@@ -602,15 +636,19 @@ fn many_seeds_fit_a_screen_and_details_has_the_rest() {
     let arguments = ["run", "kill.toml", "--seeds", "3", "--details"];
     let short = redrill(folder.path(), &arguments[..4]).out;
     let long = redrill(folder.path(), &arguments).out;
-    assert!(short.lines().count() <= 40, "{short}");
-    for kept in ["MISSED  failover-time", "took over", "2 more seeds failed"] {
+    assert!(short.lines().count() <= 26, "{short}");
+    for kept in [
+        "MISSED  failover-time",
+        "wins the election",
+        "Other seeds that failed",
+    ] {
         assert!(short.contains(kept), "{kept}: {short}");
     }
     for detail in ["vote-time", "held: one-vote", "false-failovers count"] {
         assert!(long.contains(detail) && !short.contains(detail), "{detail}");
     }
     let commands = [short, long].map(|text| text.matches("run kill.toml --seed ").count());
-    assert_eq!(commands, [1, 3]);
+    assert_eq!(commands, [1, 1 + 3]);
 }
 
 #[test]

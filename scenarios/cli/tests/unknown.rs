@@ -54,8 +54,8 @@ fn writes_that_nobody_could_read_are_unknown_in_every_format() {
         assert_says(
             &done.out,
             &[
-                "writes lost: unknown",
-                "no data lost-acked-writes max == 0 unknown",
+                "Whether writes were lost is unknown",
+                "lost-acked-writes max == 0 is undecided",
             ],
         );
         assert_says(&file(&folder, "m.md"), &["| lost-acked-writes | unknown |"]);
@@ -101,7 +101,7 @@ fn reads_that_no_client_sent_did_not_succeed() {
     assert_eq!(done.code, 103, "{}{}", done.out, done.err);
     assert_says(
         &done.out,
-        &["read-unavailability unknown, expected < 1 s: no client read"],
+        &["read-unavailability max < 1s is undecided: no client read"],
     );
 }
 

@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 
 use indexmap::IndexSet;
 use redrill_reports::expectations::EvaluatedExpectation;
-use redrill_reports::summary::{Assessment, DrillOutcome, RunSummary, Summary};
+use redrill_reports::summary::{Assessment, DrillOutcome, Label, RunSummary, Summary};
 use redrill_sim::checkers::Findings;
 use redrill_sim::panics::{self, Panic};
 use redrill_sim::trace::{Event, Trace};
@@ -197,14 +197,15 @@ impl Drill {
     fn panic_again(&self, panic: &Panic, kept: &Kept) -> ! {
         let files = self
             .save(kept)
-            .map(|report| Outcome::files_in_words(&report, kept.summary.seed));
+            .into_iter()
+            .flat_map(|report| Outcome::files(&report, kept.summary.seed));
+        let files: String = files.map(|(label, line)| label.line(&line)).collect();
         panic!(
-            "seed {}: {}\n  at {}\n  repeat: {}\n{}",
+            "seed {}: {}\n  at {}\n{}{files}",
             kept.summary.seed,
             panic.text,
             panic.place,
-            kept.command,
-            files.unwrap_or_default()
+            Label::Repeat.line(&kept.command),
         );
     }
 }

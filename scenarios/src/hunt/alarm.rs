@@ -178,7 +178,7 @@ impl Alarm {
             };
             Some(Self {
                 at_us: first.at_us,
-                story: Story::of_violation(trace, first).body(),
+                story: Story::of_violation(trace, findings, first).body(),
                 steps: Story::steps_before(trace, first),
                 shown: trace
                     .header

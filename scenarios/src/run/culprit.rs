@@ -3,10 +3,9 @@
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 
-use redrill_node::{Bug, Engine};
-use redrill_reports::measures::{Measures, OutageReason, ShardOutage};
+use redrill_node::Bug;
+use redrill_reports::measures::{Blame, Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
-use redrill_reports::text::time;
 use redrill_sim::checkers::{AnyCheck, Invariant, check};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::Trace;
@@ -37,10 +36,14 @@ pub(crate) fn name_known_bugs(scenario: &Scenario, summary: &mut RunSummary) {
     }
     if let Some(broken) = summary.violations.first_mut() {
         let candidates = suspects.that_can_cause(broken.code);
-        match suspects.needed(&candidates, broken.code)[..] {
-            [] => {}
-            [bug] => broken.words += &format!(". The cause is {}", described(bug)),
-            [bug, ..] => broken.words += &format!(". The likeliest cause is {}", described(bug)),
+        let blame = match suspects.needed(&candidates, broken.code)[..] {
+            [] => return,
+            [bug] => Blame::Cause(bug),
+            [bug, ..] => Blame::LikeliestCause(bug),
+        };
+        broken.words = format!("{}. {}", broken.words, blame.said().text);
+        if let Some(measures) = &mut summary.measures {
+            measures.blame_known_bug(None, blame);
         }
     }
 }
@@ -72,11 +75,7 @@ impl Suspects<'_> {
         let (Some(bug), None) = (bugs.next(), bugs.next()) else {
             return;
         };
-        measures.blame_known_bug(
-            index,
-            bug.name(),
-            &format!("The cause is {}", described(bug)),
-        );
+        measures.blame_known_bug(Some(index), Blame::Cause(bug));
     }
 
     /// Names a bug that a release brought, if it makes the longest outage of a lost master notably longer.
@@ -97,13 +96,13 @@ impl Suspects<'_> {
                 .find(|it| (&it.shard, it.step) == (&outage.shard, outage.step));
             let saved_ms = same.map_or(0.0, |it| outage.lasted_ms - it.lasted_ms);
             if saved_ms > NOTABLE_MS.max(NOTABLE_SHARE * outage.lasted_ms) {
-                let sentence = format!(
-                    "It would be {} shorter without the known bug {}: {}",
-                    time(saved_ms),
-                    bug.name(),
-                    bug.words()
+                measures.blame_known_bug(
+                    Some(index),
+                    Blame::Prolongs {
+                        bug,
+                        by_ms: saved_ms,
+                    },
                 );
-                measures.blame_known_bug(index, bug.name(), &sentence);
                 return;
             }
         }
@@ -227,14 +226,4 @@ fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
 
 fn breaks(bug: Bug, invariant: Invariant) -> bool {
     bug.breaks().split(", ").any(|it| it == invariant.name())
-}
-
-fn described(bug: Bug) -> String {
-    let without = Engine::ALL.iter().filter(|engine| !bug.is_in(**engine));
-    let without: Vec<&str> = without.map(|engine| engine.name()).collect();
-    let engines = match without[..] {
-        [] => "No release is without it".to_owned(),
-        _ => format!("Engines without it: {}", without.join(", ")),
-    };
-    format!("the known bug {}: {} {engines}.", bug.name(), bug.words())
 }

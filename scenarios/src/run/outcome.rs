@@ -3,12 +3,9 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use redrill_reports::measures::Story;
-use redrill_reports::remedies::Harm;
 use redrill_reports::summary::{
-    DrillOutcome, Failure, Invocation, RunSummary, Summary, command_line,
+    Asker, DrillOutcome, Failure, Invocation, Label, Reader, RunSummary, Summary, command_line,
 };
-use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 
 /// The name of the drill of a failed run, beside its report.
@@ -39,7 +36,8 @@ impl Outcome {
         }
     }
 
-    pub(crate) fn files_in_words(report: &Path, seed: u64) -> String {
+    /// The paths of a failed run, and the command that opens it.
+    pub(crate) fn files(report: &Path, seed: u64) -> [(Label, String); 3] {
         let [drill, log] = [DRILL_FILE, LOG_FILE].map(|name| report.with_file_name(name));
         let quoted = |path: &Path| command_line(&[path.display().to_string()]);
         let opened = if log.exists() {
@@ -47,11 +45,11 @@ impl Outcome {
         } else {
             format!("{} --seed {seed}", quoted(&drill))
         };
-        format!(
-            "  report: {}\n  drill:  {}\n  lab:    redrill lab {opened}\n",
-            report.display(),
-            drill.display()
-        )
+        [
+            (Label::Drill, drill.display().to_string()),
+            (Label::Lab, format!("redrill lab {opened}")),
+            (Label::Report, report.display().to_string()),
+        ]
     }
 
     #[must_use]
@@ -80,74 +78,23 @@ impl Outcome {
     }
 }
 
-/// Seeds whose failures are printed.
-const MAX_SHOWN: usize = 3;
-
-/// Further seeds whose numbers are printed.
-const MAX_LISTED: usize = 12;
-
 impl fmt::Display for Outcome {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let failed = self.summary.failures_by_seed();
-        let runs = self.summary.runs.len();
-        writeln!(
+        let mut answer = self.summary.answer(Asker {
+            reader: Reader::OfTest,
+            ..Asker::default()
+        });
+        if let Some((report, seed)) = self.report.as_deref().zip(self.summary.worst_seed()) {
+            for (label, line) in Self::files(report, seed) {
+                answer.add_line(label, line);
+            }
+        }
+        write!(
             formatter,
-            "{}: {}",
+            "{}\n\n{}{}",
             self.summary.drill,
-            counted(runs as u64, "run")
-        )?;
-        let assessment = self.summary.assessment();
-        writeln!(formatter, "{}", assessment.headline())?;
-        for (question, answer) in assessment.answers() {
-            writeln!(formatter, "  {question} {answer}")?;
-        }
-        for line in assessment.account() {
-            writeln!(formatter, "{}", line.text)?;
-            formatter.write_str(&line.story.map(Story::body).unwrap_or_default())?;
-        }
-        if Harm::is_any_in(&self.summary.runs) {
-            writeln!(formatter, "Drill::what_helps() tries remedies.")?;
-        }
-        let mut report = self.report.as_deref();
-        let reported_seed = self.summary.worst_seed();
-        for (seed, failures) in failed.iter().take(MAX_SHOWN) {
-            writeln!(formatter)?;
-            for failure in failures {
-                match seed {
-                    Some(seed) => writeln!(formatter, "seed {seed}: {}", failure.words)?,
-                    None => writeln!(formatter, "{}", failure.words)?,
-                }
-            }
-            for failure in failures.iter().take(1) {
-                writeln!(formatter, "  repeat: {}", failure.repeat)?;
-            }
-            if let Some((report, seed)) = report.take_if(|_| *seed == reported_seed).zip(*seed) {
-                formatter.write_str(&Self::files_in_words(report, seed))?;
-            }
-        }
-        let mut others: Vec<u64> = failed
-            .iter()
-            .skip(MAX_SHOWN)
-            .filter_map(|(seed, _)| *seed)
-            .collect();
-        others.sort_unstable();
-        if !others.is_empty() {
-            let listed: Vec<String> = others.iter().take(MAX_LISTED).map(u64::to_string).collect();
-            let rest = if others.len() > MAX_LISTED {
-                ", ..."
-            } else {
-                ""
-            };
-            let count = counted(others.len() as u64, "more seed");
-            writeln!(formatter, "\n{count} failed: {}{rest}", listed.join(", "))?;
-        }
-        if let Some((report, seed)) = report.zip(reported_seed) {
-            write!(
-                formatter,
-                "\nseed {seed}:\n{}",
-                Self::files_in_words(report, seed)
-            )?;
-        }
-        Ok(())
+            answer.text(),
+            answer.verdict_text(false)
+        )
     }
 }

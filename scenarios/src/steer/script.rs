@@ -107,16 +107,8 @@ impl WholeDrill {
         else {
             return;
         };
-        let advice = if outage.is_open {
-            ". The script returned during this outage: let it wait for the end, or call allow_outage() on the step"
-        } else {
-            ". In a script, call allow_outage() on the step"
-        };
-        if !summary.is_down() {
-            for words in &mut summary.unexpected_outages {
-                words.push_str(advice);
-            }
-        }
+        let has_returned = outage.is_open;
+        summary.advise_script(has_returned);
     }
 }
 

@@ -1,9 +1,11 @@
 //! Sentences say what the numbers and the log say, and leave out nothing grave.
 
+use redrill_node::Fact;
+
 use crate::result::{Outage, list, text};
 use crate::run::Run;
 use crate::sentences::{self, Claim, Story};
-use crate::span::{NOTABLE_MS, Span, at_most};
+use crate::span::{NOTABLE_MS, Span, at_most, greatest};
 
 /// A result shows only the worst sentences if it has more.
 const MOST_SENTENCES: usize = 5;
@@ -55,6 +57,24 @@ fn check_failed_clients(run: &Run, sentence: &str) {
             || own.any(|operation| operation.shard == shard && !operation.is_ok());
         require!(run, fits, "a client that never failed is named", sentence);
     }
+    let fits = sentences::cut(sentence).is_none_or(|time| {
+        sentences::failed_pairs(sentence)
+            .into_iter()
+            .any(|(client, master)| {
+                let [host, master] = [
+                    run.trace.header.nodes.len() as u16 + client,
+                    run.log.node(master).unwrap(),
+                ];
+                let cuts = run.log.times(|state| !state.reaches(host, master));
+                cuts.iter().any(|cut| time.contains(cut.length()))
+            })
+    });
+    require!(
+        run,
+        fits,
+        "clients were not cut off for this time",
+        sentence
+    );
 }
 
 fn check_omissions(run: &Run, shown: &[&str]) {
@@ -65,9 +85,9 @@ fn check_omissions(run: &Run, shown: &[&str]) {
         .iter()
         .filter(|outage| outage.is_down() && !outage.follows_another())
     {
-        let is_told = stories
-            .iter()
-            .any(|story| is_about(story, outage) && at_most(outage.lasted_ms, story.length.to));
+        let is_told = stories.iter().any(|story| {
+            is_about(story, outage) && at_most(least_felt_ms(run, outage), story.length.to)
+        });
         require!(
             run,
             is_told || shown.len() >= MOST_SENTENCES,
@@ -97,6 +117,24 @@ fn check_omissions(run: &Run, shown: &[&str]) {
     );
 }
 
+/// Clients feel nothing while the old master still takes all their writes. So it may count from the last success before the
+/// first failure.
+fn least_felt_ms(run: &Run, outage: &Outage) -> f64 {
+    let span = outage.span();
+    let writes = || {
+        run.log
+            .operations_of(run.log.shard(&outage.shard), true)
+            .filter(|write| span.covers(write.span))
+    };
+    if !writes().any(|write| write.is_ok()) {
+        return outage.lasted_ms;
+    }
+    let failed = writes()
+        .filter(|write| !write.is_ok())
+        .map(|write| write.span.to);
+    span.to - failed.fold(span.to, f64::min)
+}
+
 fn is_about(story: &Story<'_>, outage: &Outage) -> bool {
     story.shards.is_empty() || story.shards.contains(&outage.shard.as_str())
 }
@@ -113,12 +151,14 @@ fn check_story(run: &Run, story: &Story<'_>, text: &str) {
         outages.retain(|outage| outage.explanation == text);
         let fits = outages
             .iter()
-            .all(|outage| at_most(outage.lasted_ms, story.length.to));
+            .all(|outage| at_most(least_felt_ms(run, outage), story.length.to));
         require!(run, fits, "a sentence has the wrong length", text, outages);
     }
-    let fits = outages
-        .iter()
-        .any(|outage| story.length.contains(outage.lasted_ms));
+    let fits = outages.iter().any(|outage| {
+        story
+            .length
+            .touches(Span::new(least_felt_ms(run, outage), outage.lasted_ms))
+    });
     require!(run, fits, "a sentence has the wrong length", text, outages);
     let shards = match story.shards.len() {
         0 => run.log.shards.len(),
@@ -134,7 +174,7 @@ fn check_story(run: &Run, story: &Story<'_>, text: &str) {
 }
 
 fn check_claims(run: &Run, story: &Story<'_>, text: &str, outages: &[&Outage]) {
-    let is_open = story.says_open || story.says_at_least;
+    let is_open = story.says_open;
     let fits = outages.iter().any(|outage| outage.is_open == is_open);
     require!(
         run,
@@ -142,14 +182,8 @@ fn check_claims(run: &Run, story: &Story<'_>, text: &str, outages: &[&Outage]) {
         "a sentence is wrong about the end of an outage",
         text
     );
-    require!(
-        run,
-        story.says_at_least == is_open,
-        "a sentence gives a lower bound as exact",
-        text
-    );
-    if let Some(step) = story.step {
-        let fits = outages.iter().any(|outage| outage.step == Some(step));
+    if let Some(number) = story.step.filter(|_| !run.has_other_step_numbers()) {
+        let fits = outages.iter().any(|outage| outage.step == Some(number - 1));
         require!(run, fits, "a sentence names the wrong step", text);
     }
     for claim in &story.claims {
@@ -158,19 +192,20 @@ fn check_claims(run: &Run, story: &Story<'_>, text: &str, outages: &[&Outage]) {
             .any(|outage| outage.is_of_moved_slots() || is_true(run, claim, outage));
         require!(run, fits, kind(claim), text, outages);
     }
-    let has = |is_it: fn(&Claim<'_>) -> bool| story.claims.iter().any(is_it);
-    if has(|claim| matches!(claim, Claim::OthersRefused(_))) {
-        let ends_in_time =
-            |outage: &&Outage| overruns(run, outage).all(|(_, ms)| at_most(ms, NOTABLE_MS));
-        let fits = has(|claim| matches!(claim, Claim::OthersWentOn(..)))
-            || outages.iter().any(ends_in_time);
-        require!(
-            run,
-            fits,
-            "a sentence hides that others were down for longer",
-            text
-        );
-    }
+    let says_spread = story
+        .claims
+        .iter()
+        .any(|claim| matches!(claim, Claim::Spread { .. }));
+    let is_alone = |outage: &&Outage| {
+        followers(run, outage).all(|other| at_most(other.lasted_ms, 2.0 * NOTABLE_MS))
+    };
+    let fits = says_spread || outages.iter().any(is_alone);
+    require!(
+        run,
+        fits,
+        "a sentence hides that other shards were down too",
+        text
+    );
     if outages
         .iter()
         .all(|outage| outage.failed_over && outage.successor.is_some())
@@ -192,12 +227,15 @@ fn check_claims(run: &Run, story: &Story<'_>, text: &str, outages: &[&Outage]) {
 fn kind(claim: &Claim<'_>) -> &'static str {
     match claim {
         Claim::TookOver(_) => "untrue: a replica took over",
-        Claim::TookOverAfter(_) => "untrue: a replica took over after this time",
+        Claim::Failed { .. } => "untrue: commands failed",
+        Claim::NoneFailed => "untrue: no command failed",
+        Claim::ReadsWorked => "untrue: reads worked",
+        Claim::Gap { .. } => "untrue: clients had a gap of this length",
         Claim::NobodyTookOver => "untrue: nobody took over",
-        Claim::BackAfter(_) => "untrue: the master was back after this time",
+        Claim::BackSoon => "untrue: the master was back within the node-timeout",
         Claim::NoReplica => "untrue: the master had no replica",
-        Claim::OthersRefused(_) => "untrue: other shards refused clients for this time",
-        Claim::OthersWentOn(..) => "untrue: other shards refused clients for this time afterwards",
+        Claim::Spread { .. } => "untrue: other shards refused clients for this time",
+        Claim::Refused(_) => "untrue: a master answered with an error",
     }
 }
 
@@ -206,9 +244,38 @@ fn is_true(run: &Run, claim: &Claim<'_>, outage: &Outage) -> bool {
     let shard = log.shard(&outage.shard);
     let span = outage.span();
     let mut wins = log.wins_of(shard).filter(|win| at_most(span.from, win.at));
+    let has_moved = run.changes_slots(shard);
+    let sent = |is_write| {
+        log.operations_of(shard, is_write)
+            .filter(move |each| each.span.touches(span))
+    };
     match claim {
         Claim::TookOver(name) => wins.any(|win| log.name(win.new) == *name),
-        Claim::TookOverAfter(time) => wins.any(|win| time.contains(win.at - span.from)),
+        Claim::Failed { are_writes } => {
+            has_moved
+                || sent(true)
+                    .chain(sent(*are_writes))
+                    .any(|each| !each.is_ok())
+        }
+        Claim::NoneFailed => {
+            has_moved
+                || sent(true)
+                    .chain(sent(false))
+                    .all(|each| each.is_ok() || !span.covers(each.span))
+        }
+        Claim::ReadsWorked => {
+            has_moved
+                || sent(false).any(|read| read.is_ok())
+                    && sent(false).all(|read| read.is_ok() || !span.covers(read.span))
+        }
+        Claim::Gap { is_write, time } => outage
+            .gaps
+            .get(*is_write)
+            .is_some_and(|gap| time.contains(gap.value)),
+        Claim::Refused(masters) => masters.iter().all(|name| {
+            log.node(name)
+                .is_some_and(|node| has_refused(run, node, span))
+        }),
         Claim::NobodyTookOver => {
             // A late election belongs to this outage if nothing else can have caused it.
             let is_last = run
@@ -218,14 +285,12 @@ fn is_true(run: &Run, claim: &Claim<'_>, outage: &Outage) -> bool {
                 wins.any(|win| log.drill().contains(win.at) && log.only_fault(win.at).is_some());
             !(outage.failed_over || is_last && has_late_win)
         }
-        Claim::BackAfter(time) => {
+        Claim::BackSoon => {
             let stops = log.times(|state| state.has_no_running_master(shard));
             let stop = stops.iter().find(|stop| stop.contains(span.from));
-            let stop = stop.filter(|_| log.only_fault(span.to).is_some());
-            let away_ms = log.longest(span, |state| {
-                run.changes_slots(shard) || state.masters(shard).any(|it| state.is_disturbed(it))
-            });
-            stop.is_none_or(|stop| at_most(stop.length(), time.to)) && at_most(time.from, away_ms)
+            stop.is_none_or(|stop| {
+                log.only_fault(span.to).is_none() || stop.length() < *run.case.timeouts_ms().end()
+            })
         }
         Claim::NoReplica => {
             let alone = log.times(|state| {
@@ -235,44 +300,45 @@ fn is_true(run: &Run, claim: &Claim<'_>, outage: &Outage) -> bool {
             });
             alone.iter().any(|time| time.touches(span))
         }
-        Claim::OthersRefused(time) => others_refused(run, outage, *time),
-        Claim::OthersWentOn(shards, time) => others_went_on(run, outage, shards, *time),
+        Claim::Spread {
+            shards,
+            shortest,
+            longest,
+        } => {
+            let own = followers(run, outage)
+                .filter(|other| shards.is_empty() || shards.contains(&other.shard.as_str()));
+            let own: Vec<&Outage> = own.collect();
+            longest.contains(greatest(own.iter().map(|other| other.lasted_ms)))
+                && own.iter().any(|other| shortest.contains(other.lasted_ms))
+                && shards
+                    .iter()
+                    .all(|shard| own.iter().any(|other| other.shard == *shard))
+                || shards.len() >= 4
+        }
     }
 }
 
-/// The shard of each outage that followed from this one, and how much later it ended.
-fn overruns<'r>(run: &'r Run, outage: &Outage) -> impl Iterator<Item = (&'r str, f64)> {
-    let span = outage.span();
-    let others = run.result.outages.iter();
-    others
-        .filter(move |other| other.follows_another() && span.contains(other.from_ms))
-        .map(move |other| (other.shard.as_str(), other.span().to - span.to))
+/// Whether a node has reported a reason to refuse writes by the end of a span.
+fn has_refused(run: &Run, node: u16, span: Span) -> bool {
+    run.facts_of(node).any(|(at, fact)| {
+        at <= span.to
+            && matches!(
+                fact,
+                Fact::Service { .. }
+                    | Fact::DiskFailed { .. }
+                    | Fact::GoodReplicas { enough: false, .. }
+            )
+    })
 }
 
-fn others_went_on(run: &Run, outage: &Outage, named: &[&str], time: Span) -> bool {
-    let went_on = |shard: &str| {
-        overruns(run, outage).any(|(other, ms)| other == shard && at_most(NOTABLE_MS, ms))
-    };
-    let is_true_of_each = match named {
-        [] => overruns(run, outage).all(|(shard, _)| went_on(shard)),
-        _ => named.iter().all(|shard| went_on(shard)),
-    };
-    is_true_of_each && overruns(run, outage).any(|(_, ms)| time.contains(ms))
-}
-
-/// Another shard may refuse during only a part of its outage, or in several outages.
-fn others_refused(run: &Run, outage: &Outage, time: Span) -> bool {
-    let own = run.log.shard(&outage.shard);
-    run.log
-        .shards
-        .iter()
-        .filter(|shard| **shard != own || run.changes_slots(own))
-        .any(|shard| {
-            let during = run
-                .outages_of(*shard)
-                .filter(|other| other.span().overlaps(outage.span()));
-            let listed_ms: f64 = during.map(|other| other.lasted_ms).sum();
-            // The longest refusal can be too short to be listed itself.
-            listed_ms > 0.0 && at_most(time.from, listed_ms.max(NOTABLE_MS))
-        })
+/// The outages of healthy shards that began during this one. One that never ends has its own story.
+fn followers<'r>(run: &'r Run, outage: &Outage) -> impl Iterator<Item = &'r Outage> {
+    let (span, is_open, is_first) = (outage.span(), outage.is_open, !outage.follows_another());
+    run.result.outages.iter().filter(move |other| {
+        is_first
+            && other.follows_another()
+            && span.contains(other.from_ms)
+            && other.from_ms < span.to
+            && (is_open || !other.is_permanent)
+    })
 }

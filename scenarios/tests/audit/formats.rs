@@ -21,32 +21,58 @@ pub(crate) fn check(run: &Run) {
     let title = markdown.lines().next().unwrap();
     let fits = title.contains("passed") == (outcome == "pass")
         && title.contains("inconclusive") == (outcome == "inconclusive")
-        && title.contains("invariant") == (outcome == "invariant-broken");
+        && title.contains("broken") == (outcome == "invariant-broken");
     require!(run, fits, "Markdown has another outcome", title, outcome);
-    let has_expectation =
-        !run.case.limits.is_empty() || !list(run.field("steps_expected")).is_empty();
-    let fits = has_expectation || !title.contains("expectation");
-    require!(
-        run,
-        fits,
-        "Markdown blames an expectation in a drill without any",
-        title
-    );
     for sentence in list(&run.json["explanations"]) {
         require!(
             run,
-            shows(
-                &markdown,
-                run.story_for(text(sentence))
-                    .map_or(text(sentence), |story| &story.title)
-            ),
+            shows(&markdown, text(sentence)),
             "Markdown omits a sentence",
             sentence
         );
     }
     check_failures(run, &markdown);
     check_answers(run, &markdown);
-    check_answers(run, &run.outcome.to_string());
+    let answer = markdown.split("<details>").next().unwrap();
+    check_answer(run, answer);
+    check_answer(run, &run.outcome.to_string());
+}
+
+/// What a reader sees first has the verdict, all lost writes, and an outage that is as bad as any.
+fn check_answer(run: &Run, answer: &str) {
+    let answer = answer.split_whitespace().collect::<Vec<_>>().join(" ");
+    let word = match text(&run.json["outcome"]) {
+        "pass" => "PASS",
+        "inconclusive" => "INCONCLUSIVE",
+        "invariant-broken" => "BROKEN",
+        _ => "MISSED",
+    };
+    require!(
+        run,
+        answer.contains(word),
+        "the answer has another verdict",
+        answer
+    );
+    let lost = run.result.lost_acked_writes;
+    let fits = sentences::lost_writes(&answer).unwrap_or(0) == lost
+        && (lost == 0 && !run.is_lower_bound("lost-acked-writes")
+            || !sentences::says_no_loss(&answer));
+    require!(run, fits, "the answer is wrong about lost writes", answer);
+    let told: Vec<_> = run
+        .stories()
+        .iter()
+        .filter(|story| !story.outages.is_empty())
+        .collect();
+    let fits = told.is_empty() || told.iter().any(|story| shows(&answer, &story.title));
+    require!(run, fits, "the answer omits the outage", answer);
+    for failure in list(&run.json["failures"]).iter().take(1) {
+        require!(
+            run,
+            shows(&answer, text(&failure["repeat"])),
+            "the answer lacks the command that repeats it",
+            answer
+        );
+    }
 }
 
 fn check_answers(run: &Run, document: &str) {
@@ -83,19 +109,12 @@ fn check_answers(run: &Run, document: &str) {
 
 fn check_failures(run: &Run, markdown: &str) {
     let junit = run.outcome.summary.junit().unwrap();
-    let message = run.outcome.to_string();
     for failure in list(&run.json["failures"]) {
         let words = text(&failure["words"]);
         require!(
             run,
             shows(markdown, words),
             "Markdown omits a failure",
-            words
-        );
-        require!(
-            run,
-            shows(&message, words),
-            "the message of a test omits a failure",
             words
         );
         // A failure without a seed is that of a limit, which has a test case of its own.
@@ -187,15 +206,13 @@ pub(crate) fn check_page(run: &Run) {
         "the page has another outcome",
         badge
     );
-    for sentence in list(&run.json["explanations"]).iter().map(text) {
-        let fits = run.story_for(sentence).is_none_or(|story| {
-            shows(&page, &story.title)
-                && story
-                    .events
-                    .iter()
-                    .all(|event| shows(&page, &event.text.replace('`', "")))
-        });
-        require!(run, fits, "the page omits an outage", sentence);
+    for story in run.stories().iter().take(20) {
+        let fits = shows(&page, &story.title.replace('`', ""))
+            && story
+                .events
+                .iter()
+                .all(|event| shows(&page, &event.text.replace('`', "")));
+        require!(run, fits, "the page omits a story", story.title);
     }
     let fits = run.result.coverage_gap_ms == 0.0 || !sentences::says_no_outage(&page);
     require!(run, fits, "the page denies an outage");

@@ -384,6 +384,15 @@ impl Log {
         )
     }
 
+    pub(crate) fn node_with(&self, id: NodeId) -> u16 {
+        self.ids[&id]
+    }
+
+    /// Of a role, a process or a link.
+    pub(crate) fn has_change_in(&self, span: Span) -> bool {
+        self.states.iter().any(|state| span.contains(state.since))
+    }
+
     /// Whether no fault began, and no role, process or link changed.
     pub(crate) fn is_quiet_since(&self, at: f64) -> bool {
         self.states.iter().all(|state| state.since < at)

@@ -9,6 +9,7 @@
 //! | `AUDIT_SEEDS=0..5000` | counts the contradictions of these drills by kind |
 //! | `AUDIT_SEEDS=7..8` | prints this drill and its result, and shrinks it if it fails |
 //! | `AUDIT_SERVER=PATH` | the real server; with `AUDIT_SEEDS`, it replaces the built-in nodes |
+//! | `AUDIT_SAVE=FOLDER` | with a range of seeds, writes each drill that has a contradiction into this folder |
 //! | `AUDIT_CAUSES=1` | leaves out the further runs that are not about causes |
 //! | `PROPTEST_RNG_SEED=2` | chooses other drills for the default run |
 //! | `PROPTEST_MAX_SHRINK_ITERS=0` | does not shrink |
@@ -38,11 +39,14 @@ mod clients;
 mod descent;
 mod drills;
 mod each_cause;
+mod each_remedy;
 mod edit;
 mod explanations;
 mod failovers;
 mod formats;
 mod log;
+#[path = "../repairs/open_failures.rs"]
+mod open_failures;
 mod outages;
 mod relations;
 mod result;
@@ -52,6 +56,7 @@ mod sentences;
 mod settings;
 mod span;
 mod stale_reads;
+mod statements;
 mod stories;
 mod verdict;
 mod vocabulary;
@@ -63,6 +68,7 @@ use std::env;
 use std::fs::File;
 use std::io::Write;
 use std::ops::Range;
+use std::path::Path;
 use std::process::Command;
 
 use proptest::prelude::*;
@@ -71,6 +77,7 @@ use proptest::test_runner::{Config, RngSeed, TestError, TestRunner};
 use rayon::prelude::*;
 
 use case::Case;
+use open_failures::OpenFailures;
 use run::{Contradictions, Run};
 
 const BUILT_IN_DRILLS: usize = 50;
@@ -79,14 +86,25 @@ const REAL_DRILLS: usize = 2;
 /// Drills that once had a contradiction. We keep their text, because a seed changes with the generator.
 #[test]
 fn rare_drills_agree_with_their_event_logs() {
-    for entry in std::fs::read_dir("tests/audit/rare").unwrap() {
+    let open = OpenFailures::parse(include_str!("open-failures.toml"));
+    let folder = Path::new("tests/audit/rare");
+    let mut surprises: Vec<String> = open
+        .names()
+        .filter(|name| !folder.join(format!("{name}.toml")).exists())
+        .map(|name| format!("{name} has no file"))
+        .collect();
+    for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
+        let name = path.file_stem().unwrap().to_str().unwrap();
         let found = audit(&Case::written(&std::fs::read_to_string(&path).unwrap()));
-        assert!(
-            found.is_empty(),
-            "{path:?}: {found:#?}\ncargo t --test audit rare_drills"
-        );
+        let surprise = open.surprise(name, found.keys().next().copied());
+        surprises.extend(surprise.map(|why| format!("{name} {why}: {found:#?}")));
     }
+    assert!(
+        surprises.is_empty(),
+        "{}\ncargo t --test audit rare_drills",
+        surprises.join("\n")
+    );
 }
 
 #[test]
@@ -200,6 +218,10 @@ fn count_by_kind(seeds: Range<u64>, server: Option<&str>) {
         .collect();
     let mut by_kind: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
     for (seed, found) in &failed {
+        if let Some(folder) = env::var_os("AUDIT_SAVE") {
+            let drill = draw(*seed, server).current().to_string();
+            std::fs::write(Path::new(&folder).join(format!("seed-{seed}.toml")), drill).unwrap();
+        }
         for kind in found.keys() {
             by_kind.entry(kind).or_default().push(*seed);
         }

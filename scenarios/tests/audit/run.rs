@@ -6,8 +6,9 @@ use std::sync::OnceLock;
 
 use redrill::sim::WorldKind;
 use redrill::sim::scenario::StepExpectation;
-use redrill::sim::trace::Trace;
+use redrill::sim::trace::{Event, Trace};
 use redrill::{Drill, Outcome};
+use redrill_node::Fact;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -15,7 +16,8 @@ use crate::case::Case;
 use crate::log::Log;
 use crate::result::{Outage, RunResult};
 use crate::{
-    clients, explanations, failovers, formats, outages, stale_reads, stories, verdict, warnings,
+    clients, each_remedy, explanations, failovers, formats, outages, stale_reads, statements,
+    stories, verdict, warnings,
 };
 
 /// The first evidence of each kind.
@@ -91,6 +93,8 @@ impl Run {
         stale_reads::check(self);
         explanations::check(self);
         stories::check(self);
+        statements::check(self);
+        each_remedy::check(self);
         verdict::check(self);
         formats::check(self);
         warnings::check(self);
@@ -105,6 +109,25 @@ impl Run {
 
     pub(crate) fn into_contradictions(self) -> Contradictions {
         self.found.into_inner()
+    }
+
+    /// With their times.
+    pub(crate) fn facts_of(&self, wanted: u16) -> impl DoubleEndedIterator<Item = (f64, &Fact)> {
+        let zero_ms = self.ms(0);
+        self.trace
+            .records
+            .iter()
+            .filter_map(move |record| match &record.event {
+                Event::Node { node, fact } if *node == wanted => {
+                    Some((zero_ms + record.at_us as f64 / 1000.0, fact))
+                }
+                _ => None,
+            })
+    }
+
+    /// Whether the run has steps that the file does not have.
+    pub(crate) fn has_other_step_numbers(&self) -> bool {
+        self.case.has("each")
     }
 
     /// A field of the only run in the JSON.

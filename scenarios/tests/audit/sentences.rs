@@ -2,106 +2,231 @@
 
 use std::ops::RangeInclusive;
 
+use redrill::sim::trace::PauseKind;
+
 use crate::span::Span;
 
-/// "Shards m1 and m2 were down for 6.97 s (step 1: ...). r1 and r2 took over."
+/// "Commands for the shards of m1 and m2 failed for 7.0 s. Step 1: m1 and m2 are killed. r1 and r2 took over."
 #[derive(Debug)]
 pub(crate) struct Story<'a> {
     /// Empty for the whole cluster.
     pub(crate) shards: Vec<&'a str>,
+    /// That of the longest.
     pub(crate) length: Span,
-    pub(crate) says_at_least: bool,
     pub(crate) says_open: bool,
-    /// The index, from 0.
+    /// As the file numbers it.
     pub(crate) step: Option<u16>,
     pub(crate) claims: Vec<Claim<'a>>,
 }
 
 #[derive(Debug)]
 pub(crate) enum Claim<'a> {
+    /// Writes, or any commands.
+    Failed {
+        are_writes: bool,
+    },
+    NoneFailed,
+    ReadsWorked,
+    /// The gap of writes, or of reads.
+    Gap {
+        is_write: bool,
+        time: Span,
+    },
     TookOver(&'a str),
-    TookOverAfter(Span),
     NobodyTookOver,
-    BackAfter(Span),
+    BackSoon,
     NoReplica,
-    OthersRefused(Span),
-    /// No names stand for all shards that refused.
-    OthersWentOn(Vec<&'a str>, Span),
+    /// No names stand for all other shards.
+    Spread {
+        shards: Vec<&'a str>,
+        shortest: Span,
+        longest: Span,
+    },
+    Refused(Vec<&'a str>),
 }
 
+const HEADLINES: [&str; 6] = [
+    "Commands for ",
+    "Writes to ",
+    "Reads from ",
+    "Some clients could not use ",
+    "No master took writes for ",
+    "The old master of ",
+];
+
 pub(crate) fn story(text: &str) -> Option<Story<'_>> {
-    let first = text.split(". ").next()?;
-    let (subject, rest) = first
-        .split_once(" was down ")
-        .or(first.split_once(" were down "))?;
-    if !["Shard", "The whole cluster"]
-        .iter()
-        .any(|start| subject.starts_with(start))
-    {
-        return None;
-    }
+    let first = text
+        .split(". ")
+        .next()
+        .filter(|first| HEADLINES.iter().any(|start| first.starts_with(start)))?;
     Some(Story {
-        shards: names(subject),
-        length: time(rest)?,
-        says_at_least: rest.contains("at least"),
-        says_open: rest.contains("until the drill") || rest.contains("did not recover"),
-        step: after(rest, "(step ")
-            .and_then(|step| step.split(':').next()?.parse::<u16>().ok()?.checked_sub(1)),
-        claims: text
-            .split(". ")
-            .zip(text.split(". ").skip(1))
-            .flat_map(|(before, sentence)| claims(before, sentence))
-            .collect(),
+        shards: names(first),
+        length: *times(first).last()?,
+        says_open: first.contains("was not over") || first.contains("did not end by itself"),
+        step: after(text, ". Step ")
+            .or(after(text, ". The fault was step "))
+            .and_then(|step| step.split(':').next()?.parse().ok()),
+        claims: text.split(". ").flat_map(claims).collect(),
     })
 }
 
-fn claims<'a>(previous: &'a str, sentence: &'a str) -> Vec<Claim<'a>> {
-    let mut claims = Vec::new();
-    if sentence.contains("Nobody took over") {
-        claims.push(Claim::NobodyTookOver);
-    } else if let Some((before, rest)) = sentence.split_once(" took over") {
-        claims.extend(time(rest).map(Claim::TookOverAfter));
-        let words = before.rsplit([' ', ',']);
-        let subject = words.take_while(|word| is_name(word) || ["", "and"].contains(word));
-        claims.extend(subject.filter(|word| is_name(word)).map(Claim::TookOver));
+fn claims(sentence: &str) -> Vec<Claim<'_>> {
+    let has = |words: &str| sentence.contains(words);
+    let times = times(sentence);
+    if sentence.starts_with("Reads failed only") || has("no successful write") {
+        vec![Claim::Gap {
+            is_write: has("write"),
+            time: times[0],
+        }]
+    } else if sentence.starts_with("Reads still worked") {
+        vec![Claim::ReadsWorked]
+    } else if HEADLINES.iter().any(|start| sentence.starts_with(start)) {
+        let has_failed = has(" failed ") || has("could not use");
+        match (has_failed, sentence.starts_with("Reads")) {
+            (true, true) => Vec::new(),
+            (true, false) => vec![Claim::Failed {
+                are_writes: sentence.starts_with("Writes"),
+            }],
+            (false, _) => vec![Claim::NoneFailed],
+        }
+    } else if has("back within cluster-node-timeout") {
+        vec![Claim::BackSoon, Claim::NobodyTookOver]
+    } else if has("No replica took over") {
+        vec![Claim::NobodyTookOver]
+    } else if let Some((before, _)) = sentence.split_once(" took over") {
+        let winners = after(before, ", but ").unwrap_or(before);
+        names(winners).into_iter().map(Claim::TookOver).collect()
+    } else if has("had no replica") {
+        vec![Claim::NoReplica]
+    } else if has("The outage spread to") {
+        vec![Claim::Spread {
+            shards: names(sentence),
+            shortest: times[0],
+            longest: times[times.len() - 1],
+        }]
+    } else if has("answered writes with") {
+        vec![Claim::Refused(names(sentence))]
+    } else {
+        Vec::new()
     }
-    claims.extend(after(sentence, "had no replica").map(|_| Claim::NoReplica));
-    claims.extend(
-        after(sentence, " back after ")
-            .and_then(time)
-            .map(Claim::BackAfter),
-    );
-    claims.extend(
-        after(sentence, "Meanwhile")
-            .and_then(time)
-            .map(Claim::OthersRefused),
-    );
-    claims.extend(
-        sentence
-            .split_once("hat went on for")
-            .and_then(|(who, rest)| {
-                let who = if sentence.starts_with("That") {
-                    previous
-                } else {
-                    who
-                };
-                Some(Claim::OthersWentOn(names(who), time(rest)?))
-            }),
-    );
-    claims
 }
 
-/// The first range of "Shard m1 (only slots 0-100)".
+/// What an event of a story says about the nodes that it names.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Statement {
+    /// It has the words of a step, a supervisor or the ledger.
+    Quote,
+    Hit,
+    Paused(PauseKind),
+    Detection,
+    MarkedFail,
+    Won,
+    Replicates,
+    Runs,
+    StartsAlone,
+    AnswersClusterDown,
+    IsEmpty,
+    Detached,
+    Lags,
+    RejoinDelay,
+    ElectionRetry,
+    Disconnected,
+    SlowVoter,
+    Quorum,
+    AllServe,
+}
+
+/// The first that fits counts.
+const STATEMENTS: [(&str, Statement); 46] = [
+    ("Step ", Statement::Quote),
+    ("A random fault", Statement::Quote),
+    ("Before the drill", Statement::Quote),
+    (" the command `", Statement::Quote),
+    (" acknowledges `", Statement::Quote),
+    (" probe", Statement::Quote),
+    (" exits with an error", Statement::Quote),
+    (" were lost", Statement::Quote),
+    (" can only say that", Statement::Quote),
+    ("should not lose", Statement::Quote),
+    ("(DEBUG SLEEP", Statement::Hit),
+    (" killed", Statement::Hit),
+    (" power", Statement::Hit),
+    (" shuts down", Statement::Hit),
+    (" shut down", Statement::Hit),
+    (" frozen", Statement::Hit),
+    (" out of disk space", Statement::Hit),
+    (" loads its data", Statement::Paused(PauseKind::Loading)),
+    (" saves its data", Statement::Paused(PauseKind::Save)),
+    ("The script blocks", Statement::Paused(PauseKind::Script)),
+    ("A fork blocks", Statement::Paused(PauseKind::Fork)),
+    ("the disk blocks", Statement::Paused(PauseKind::Disk)),
+    ("A MIGRATE blocks", Statement::Paused(PauseKind::Migrate)),
+    (" is paused for", Statement::Paused(PauseKind::Sigstop)),
+    (" to notice and agree", Statement::Detection),
+    ("The other masters mark", Statement::MarkedFail),
+    ("The other masters have marked", Statement::MarkedFail),
+    (" wins the election", Statement::Won),
+    (" have won their elections", Statement::Won),
+    (" takes over in ", Statement::Won),
+    (" takes over by ", Statement::Won),
+    (" becomes a replica of", Statement::Replicates),
+    (", and still own", Statement::Runs),
+    (" starts, but cannot reach", Statement::StartsAlone),
+    (" answers CLUSTERDOWN", Statement::AnswersClusterDown),
+    (" answer CLUSTERDOWN", Statement::AnswersClusterDown),
+    (" no keys", Statement::IsEmpty),
+    (" has received no write for", Statement::Detached),
+    (" behind", Statement::Lags),
+    (" has waited", Statement::RejoinDelay),
+    (" between two elections", Statement::ElectionRetry),
+    (" for the next one", Statement::ElectionRetry),
+    (" been disconnected for", Statement::Disconnected),
+    (" whose cluster-node-timeout is", Statement::SlowVoter),
+    (" needs ", Statement::Quorum),
+    ("All shards serve again", Statement::AllServe),
+];
+
+pub(crate) fn statement(sentence: &str) -> Option<Statement> {
+    let (_, statement) = STATEMENTS
+        .iter()
+        .find(|(words, _)| sentence.contains(words))?;
+    Some(*statement)
+}
+
+/// The 2 and the 3 of "needs 2 of the 3 masters".
+pub(crate) fn quorum(sentence: &str) -> Option<[usize; 2]> {
+    let (needed, rest) = after(sentence, " needs ")?.split_once(" of the ")?;
+    Some([needed.parse().ok()?, rest.split(' ').next()?.parse().ok()?])
+}
+
+/// The 30 of "DEBUG SLEEP 30", in ms.
+pub(crate) fn sleep_ms(sentence: &str) -> Option<f64> {
+    Some(
+        1000.0
+            * after(sentence, "(DEBUG SLEEP ")?
+                .split(')')
+                .next()?
+                .parse::<f64>()
+                .ok()?,
+    )
+}
+
+/// The text after "To do", in one line.
+pub(crate) fn to_do(markdown: &str) -> Option<&str> {
+    after(markdown, "**To do:** ")?.lines().next()
+}
+
+/// The first range of "m1's shard (only slots 0-100)".
 pub(crate) fn slots(text: &str) -> Option<RangeInclusive<u16>> {
     let range = after(text, "(only slot")?.split([' ', ',', ')']).nth(1)?;
     let (first, last) = range.split_once('-').unwrap_or((range, range));
     Some(first.parse().ok()?..=last.parse().ok()?)
 }
 
-/// The number of "260 acknowledged writes were lost".
+/// The number of "260 writes were acknowledged and then lost".
 pub(crate) fn lost_writes(text: &str) -> Option<usize> {
-    let plural = text.split_once(" acknowledged writes were lost");
-    let (before, _) = plural.or(text.split_once(" acknowledged write was lost"))?;
+    let plural = text.split_once(" writes were acknowledged and then lost");
+    let (before, _) = plural.or(text.split_once(" write was acknowledged and then lost"))?;
     before.rsplit(' ').next()?.replace(',', "").parse().ok()
 }
 
@@ -110,11 +235,11 @@ pub(crate) fn says_no_recovery(text: &str) -> bool {
 }
 
 pub(crate) fn says_no_outage(text: &str) -> bool {
-    text.contains("No outage was seen")
+    text.contains("No command failed") && !text.contains("paused for")
 }
 
 pub(crate) fn says_no_loss(text: &str) -> bool {
-    text.contains("No write was lost")
+    text.contains("Nothing was lost")
 }
 
 pub(crate) fn names_a_known_bug(text: &str) -> bool {
@@ -162,7 +287,10 @@ pub(crate) fn of_seed(text: &str) -> Option<(u64, &str)> {
 
 /// Each client (from 0) with each master of "c1 and c2 could not use m1 for 2 s".
 pub(crate) fn failed_pairs(text: &str) -> Vec<(u16, &str)> {
-    let (clients, rest) = text.split_once(" could not ").unwrap_or_default();
+    let (clients, rest) = text
+        .split_once(" could not ")
+        .or(text.split_once(" cut off from "))
+        .unwrap_or_default();
     let clients = clients
         .split([' ', ','])
         .filter_map(|word| word.strip_prefix('c')?.parse::<u16>().ok());
@@ -173,6 +301,11 @@ pub(crate) fn failed_pairs(text: &str) -> Vec<(u16, &str)> {
                 .map(move |master| (client - 1, master))
         })
         .collect()
+}
+
+/// The time of "Client c1 was cut off from m2 for 30 s".
+pub(crate) fn cut(text: &str) -> Option<Span> {
+    time(after(text, " cut off from ")?)
 }
 
 /// The rest of the line with this question.
@@ -201,16 +334,35 @@ pub(crate) fn is_name(word: &str) -> bool {
 
 /// The first duration in a text, as the values in ms that are rounded to it.
 pub(crate) fn time(text: &str) -> Option<Span> {
+    durations(text, false).next()
+}
+
+/// All of them. In "6.5 to 8.8 s", both have the unit.
+pub(crate) fn times(text: &str) -> Vec<Span> {
+    durations(text, true).collect()
+}
+
+fn durations(text: &str, has_ranges: bool) -> impl Iterator<Item = Span> {
     let words: Vec<&str> = text.split(' ').collect();
-    words.windows(2).find_map(|pair| {
-        let unit = match pair[1].trim_end_matches(['.', ',', ':', ';']) {
+    (0..words.len()).filter_map(move |index| {
+        let is_range = has_ranges && words.get(index + 1) == Some(&"to");
+        let unit = match words
+            .get(index + if is_range { 3 } else { 1 })?
+            .trim_end_matches(['.', ',', ':', ';'])
+        {
             "s" => 1000.0,
             "ms" => 1.0,
             _ => return None,
         };
-        let value: f64 = pair[0].parse().ok()?;
-        let error = 0.5 / 10_f64.powi(after(pair[0], ".").map_or(0, str::len) as i32);
-        Some(Span::new((value - error) * unit, (value + error) * unit))
+        let value: f64 = words[index].parse().ok()?;
+        let error = 0.5 / 10_f64.powi(after(words[index], ".").map_or(0, str::len) as i32);
+        // No time is rounded to 0.
+        let least = if value * unit == 1.0 {
+            0.0
+        } else {
+            value - error
+        };
+        Some(Span::new(least * unit, (value + error) * unit))
     })
 }
 
@@ -220,16 +372,19 @@ fn after<'a>(text: &'a str, words: &str) -> Option<&'a str> {
 
 #[test]
 fn a_partial_and_open_outage_is_read() {
-    let text = "Shard m1 (only slots 0-100) was down for at least 55.0 s, until the drill undid all \
-                faults (step 2: m1 was paused). r1 took over.";
+    let text = "Commands for m1's shard (only slots 0-100) failed for 54 to 55 s, and that was not over when the \
+                drill ended. Step 2: m1 is killed. r1 took over.";
     let open = story(text).unwrap();
     assert_eq!(slots(text), Some(0..=100));
     assert_eq!(open.shards, ["m1"]);
-    assert_eq!(open.step, Some(1));
-    assert!(open.says_at_least && open.says_open);
-    assert!(matches!(open.claims[..], [Claim::TookOver("r1")]));
+    assert_eq!(open.step, Some(2));
+    assert!(open.says_open && open.length.contains(55_400.0) && !open.length.contains(54_400.0));
+    assert!(matches!(
+        open.claims[..],
+        [Claim::Failed { are_writes: false }, Claim::TookOver("r1")]
+    ));
     assert_eq!(
-        lost_writes("1,260 acknowledged writes were lost."),
+        lost_writes("1,260 writes were acknowledged and then lost."),
         Some(1260)
     );
 }

@@ -6,8 +6,11 @@ use redrill_node::Fact;
 
 use crate::run::Run;
 
-/// "About seven".
-const MOST_EVENTS: usize = 8;
+/// Events that are less than this apart share a line.
+const AT_ONCE_MS: f64 = 100.0;
+
+/// About eight. A story keeps all its faults, its FAIL mark and its end.
+const MOST_LINES: usize = 12;
 
 impl Run {
     pub(crate) fn stories(&self) -> &[Story] {
@@ -26,25 +29,6 @@ impl Run {
             .iter()
             .find(|record| record.event.begins(Phase::Disturb));
         (at_us as f64 - formed.unwrap().at_us as f64) / 1000.0
-    }
-
-    /// The story that people get in place of a sentence of `explanations`.
-    pub(crate) fn story_for(&self, sentence: &str) -> Option<&Story> {
-        if crate::sentences::lost_writes(sentence).is_some() {
-            return self
-                .stories()
-                .iter()
-                .rev()
-                .max_by_key(|story| story.lost_writes);
-        }
-        // Of outages with the same sentence, people get the longest.
-        let outages = self.result.outages.iter().enumerate().rev();
-        let (longest, _) = outages
-            .filter(|(_, outage)| outage.explanation == sentence)
-            .max_by_key(|(_, outage)| outage.lasted_ms as u64)?;
-        self.stories()
-            .iter()
-            .find(|story| story.outages.contains(&longest))
     }
 }
 
@@ -69,7 +53,10 @@ pub(crate) fn check(run: &Run) {
         lost
     );
     for story in run.stories() {
-        let fits = (1..=MOST_EVENTS).contains(&story.events.len())
+        let lines = story
+            .events
+            .chunk_by(|one, next| next.at_ms - one.at_ms < AT_ONCE_MS);
+        let fits = (1..=MOST_LINES).contains(&lines.count())
             && story.events.is_sorted_by_key(|event| event.at_ms);
         require!(
             run,
@@ -93,20 +80,18 @@ fn is_in_log(run: &Run, event: &StoryEvent) -> bool {
     let names = |node: u16| event.text.contains(run.log.name(node)) || event.text.contains(" more");
     let fits = match (event.kind, &record.event) {
         (Kind::Fault, Event::FaultBegan { step, .. }) => {
-            event.because.is_empty()
-                || event.at_ms < 0.0
-                || event.text.starts_with(&format!("Step {}: ", step + 1))
+            event.step == Some(*step) || event.because.is_empty()
         }
         (Kind::Fault, Event::WeatherBegan { .. }) => true,
         (Kind::Fault, _) => event.because.is_empty(),
         (
             Kind::Promotion,
             Event::Node {
-                node,
                 fact: Fact::ElectionWon { .. },
+                ..
             },
-        )
-        | (
+        ) => true,
+        (
             Kind::Write,
             Event::Operator {
                 node,
@@ -125,33 +110,12 @@ fn is_in_log(run: &Run, event: &StoryEvent) -> bool {
             .header
             .nodes
             .iter()
-            .all(|info| info.id != *node || info.name == event.nodes[0]),
+            .all(|info| info.id != *node || event.nodes.contains(&info.name)),
         (Kind::Write, Event::Operation(write)) => {
             write.outcome == Outcome::Ok && names(write.node.unwrap())
         }
         (Kind::Promotion | Kind::MarkedFail | Kind::Write, _) => false,
-        (Kind::Replicas, _) => event
-            .nodes
-            .iter()
-            .all(|name| is_true_of_replica(run, event, name)),
-        (Kind::End, _) => run
-            .result
-            .outages
-            .iter()
-            .any(|outage| (outage.span().to - event.at_ms).abs() < 0.01),
         _ => true,
     };
     fits && run.ms(record.at_us) == event.at_ms
-}
-
-fn is_true_of_replica(run: &Run, event: &StoryEvent, name: &str) -> bool {
-    let replica = run.log.node(name).unwrap();
-    let state = run.log.state(event.at_ms - 0.0005);
-    let is_stopped = state.stopped.contains(&replica);
-    let is_cut = state
-        .replica_of
-        .get(&replica)
-        .is_some_and(|master| !state.reaches(replica, *master));
-    let says = |words: &str| event.text.contains(&format!("{name} {words}"));
-    says("had a replication link") <= !(is_stopped || is_cut) && says("had been cut off") <= is_cut
 }

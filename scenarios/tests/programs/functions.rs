@@ -45,14 +45,14 @@ fn both(drill: Drill) -> [Outcome; 2] {
     let outcomes = [drill.clone(), drill.real_time()].map(|drill| drill.run().unwrap());
     let says_so = outcomes
         .each_ref()
-        .map(|outcome| outcome.to_string().contains("a seed does not repeat"));
+        .map(|outcome| crate::one_line(outcome).contains("a seed does not repeat"));
     assert_eq!(says_so, [false, true]);
     outcomes
 }
 
 #[track_caller]
 fn fails_with(outcome: &Outcome, parts: &[&str]) {
-    let text = outcome.to_string();
+    let text = crate::one_line(outcome);
     assert!(
         !outcome.passed() && parts.iter().all(|part| text.contains(part)),
         "{text}"
@@ -162,7 +162,7 @@ fn a_limit_is_about_each_program_and_a_step_hits_only_the_one_that_it_names() {
         Ok(())
     });
     for outcome in both(drill) {
-        fails_with(&outcome, &["write-gap max for mail"]);
+        fails_with(&outcome, &["for each program: it was", "s for mail"]);
     }
 }
 

@@ -137,7 +137,7 @@ fn a_limit_without_a_client_keeps_its_meaning_and_warns_if_it_hides_a_miss() {
         ("client.all.write-gap = 'max < 6s'", false),
     ] {
         let outcome = hanging(&format!("expect.{limit}\n{STALL}")).run().unwrap();
-        let text = outcome.assert_valid().to_string();
+        let text = crate::one_line(outcome.assert_valid());
         assert_eq!(text.contains("shop by itself has 9."), warns, "{text}");
     }
 }
@@ -183,7 +183,7 @@ fn the_saved_log_and_the_saved_summary_keep_the_subject() {
         .simulate(&|run| trace_io::write(run.trace.unwrap(), &mut *log.lock().unwrap()).unwrap())
         .unwrap();
     assert!(
-        outcome.to_string().contains("write-gap for shop 9."),
+        crate::one_line(&outcome).contains("for shop: it was 9."),
         "{outcome}"
     );
     let trace = trace_io::read(&log.into_inner().unwrap()[..]).unwrap();

@@ -104,7 +104,7 @@ fn a_limit_is_missed_by_a_retry_undecided_by_a_possible_one_and_met_by_a_harmles
         let outcome = retrying(&format!("{LIMIT}\n{LATE_REPLY}"), command)
             .simulate(&|_| ())
             .unwrap();
-        let text = outcome.to_string();
+        let text = crate::one_line(&outcome);
         assert_eq!(outcome.summary.outcome, wanted, "{command}: {text}");
         assert_eq!(
             text.contains(words.unwrap_or("twice")),

@@ -29,14 +29,19 @@ fn assertion_fails() -> Outcome {
 fn a_failed_assertion_has_its_seed_its_line_its_report_and_its_drill() {
     let outcome = assertion_fails();
     let message = outcome.to_string();
-    assert!(message.contains("your code failed"), "{message}");
+    assert!(message.contains("MISSED  Your code failed"), "{message}");
     let seed = outcome.summary.worst_seed().unwrap();
     assert!(
-        seed >= 2 && message.contains(&format!("seed {seed}: script failed at ")),
+        seed >= 2 && message.contains(&format!("REDRILL_SEED={seed} ")),
         "{message}"
     );
     assert!(message.contains(&format!("at {}:", file!())), "{message}");
-    assert!(message.contains("4 more seeds failed: "), "{message}");
+    let error = &outcome.summary.runs[seed as usize].client_errors[0];
+    let when = error.lines().next().unwrap().trim_end_matches(':');
+    assert!(
+        message.contains(when) && message.contains("in 7 of 9 runs"),
+        "{message}"
+    );
     assert!(report(&outcome).contains("MISSED</span> Your code failed"));
     assert!(report(&outcome).contains("&lt;b&gt;no luck&lt;/b&gt;. Really"));
 
@@ -94,12 +99,12 @@ fn the_printed_command_runs_only_the_test_and_the_seed_that_failed() {
     );
     let report = first
         .lines()
-        .find_map(|line| line.strip_prefix("  report: "));
+        .find_map(|line| line.strip_prefix("Report   "));
     assert!(Path::new(report.unwrap()).is_file());
 
     let arguments = ["--include-ignored", "--exact", name];
     assert!(printed(Some("3"), &arguments).contains("0 passed; 1 failed"));
-    assert!(printed(Some("4"), &arguments).contains("drill: 1 run\n"));
+    assert!(printed(Some("4"), &arguments).contains(", seed 4.\n"));
 }
 
 #[test]

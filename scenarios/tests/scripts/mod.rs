@@ -169,7 +169,7 @@ fn a_steered_run_is_judged_like_any_other() {
     };
     let outage = both_die(false);
     assert!(
-        !outage.passed() && outage.to_string().contains("returned during this outage"),
+        !outage.passed() && crate::one_line(&outage).contains("returned during this outage"),
         "{outage}"
     );
     both_die(true).assert_valid();
@@ -397,7 +397,7 @@ fn an_outage_after_a_failover_is_not_blamed_on_a_missing_one() {
         Ok(())
     })
     .to_string();
-    assert!(message.contains("also after its failover"), "{message}");
+    assert!(message.contains("went on after its failover"), "{message}");
     assert!(message.contains("min-replicas-to-write"), "{message}");
 }
 

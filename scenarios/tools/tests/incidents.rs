@@ -791,7 +791,10 @@ fn with_hidden_addresses_no_text_of_a_log_is_left() {
 fn the_drill_repeats_the_incident() {
     for (name, outcome) in [
         (KILLED, "n4 took over in 5 of 5 runs"),
-        (MAJORITY_PAUSED, "Shards n0 and n1 were down"),
+        (
+            MAJORITY_PAUSED,
+            "Commands for the shards of n0 and n1 failed",
+        ),
     ] {
         let incidents = read(&[folder(name)]);
         let repetition = incidents.repeat(&explain(&incidents)).unwrap();

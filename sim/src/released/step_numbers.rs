@@ -30,9 +30,11 @@ impl StepNumbers {
         listed.unwrap_or(u32::from(step) + 1)
     }
 
+    /// Whether `each` has made several steps of it.
     #[must_use]
-    pub const fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    pub fn is_repeated(&self, step: u16) -> bool {
+        let own = self.of(step);
+        self.0.iter().filter(|number| **number == own).count() > 1
     }
 }
 

@@ -55,10 +55,8 @@ fn the_first_shop_stays_with_the_killed_master() {
         .unwrap()
         .program("shop", |cluster| first_shop::run(cluster.url()));
     let outcome = drill.run().unwrap().to_string();
-    assert!(
-        outcome.contains("write-gap for shop at least 9."),
-        "{outcome}"
-    );
+    assert!(outcome.contains("it was at least 9."), "{outcome}");
+    assert!(!outcome.contains("redrill tune"), "{outcome}");
 }
 
 #[test]

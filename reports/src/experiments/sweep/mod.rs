@@ -239,7 +239,7 @@ const fn is_dead_end(issue: Issue<'_>) -> bool {
             false
         }
         // A sweep tries bad values on purpose, and its objectives replace what the drill expects.
-        Issue::RefusedReplica | Issue::UnexpectedOutage(_) | Issue::Step(_) | Issue::Limit(_) => {
+        Issue::RefusedReplica | Issue::UnexpectedOutage(_) | Issue::Step(..) | Issue::Limit(_) => {
             false
         }
     }

@@ -173,7 +173,7 @@ fn held_commands<'a>(
         Some(Finished {
             issued_us: hold.span.from_us,
             at_us: hold.span.to_us,
-            is_ok: false,
+            error: Some(super::ClientError::NoConnection),
             is_connect: true,
             ..*next
         })

@@ -1,15 +1,18 @@
 //! What clients saw: times without a successful operation.
 
 mod holds;
+mod replies;
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Rhythm, Routes};
+use redrill_sim::log::refusals::ErrorCode;
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 use rustc_hash::FxHashMap;
 
 pub(crate) use self::holds::Hold;
 use self::holds::Troubles;
+pub(crate) use self::replies::ClientError;
 use super::waits::Waits;
 use super::{History, Length, NOTABLE_US, Span};
 
@@ -30,6 +33,8 @@ pub(crate) struct Clients {
     /// Programs whose attempts are not in the log, as in an older one. We never consider them idle,
     /// because they may have tried to connect.
     programs: Vec<ClientNumber>,
+    /// The last timeout. A client then closes its connection, and gives up the other requests on it.
+    timeout: Option<(ClientNumber, u64)>,
     routes: Routes,
     waits: Waits,
     pub(super) troubles: Troubles,
@@ -43,9 +48,16 @@ struct Finished {
     at_us: u64,
     slot: u16,
     client: ClientNumber,
-    is_ok: bool,
+    /// `None` if it has succeeded.
+    error: Option<ClientError>,
     /// A failed connect of a program, or a ping that hung, for a command that was due.
     is_connect: bool,
+}
+
+impl Finished {
+    const fn is_ok(&self) -> bool {
+        self.error.is_none()
+    }
 }
 
 /// The writes to a shard that have failed since its last success.
@@ -107,13 +119,23 @@ impl Clients {
             waits: Waits::default(),
             troubles: Troubles::default(),
             holds: Vec::new(),
+            timeout: None,
             programs: programs.map(|(client, _)| client).collect(),
             routes: Routes::new(header.nodes.iter().map(|node| &node.slots)),
         }
     }
 
-    pub(super) fn observe(&mut self, record: &Record) {
+    pub(super) fn observe(&mut self, record: &Record, code: Option<ErrorCode>) {
         if let Event::Operation(operation) = &record.event {
+            let this = Some((operation.client, record.at_us));
+            let outcome = if operation.outcome == Outcome::Lost && self.timeout == this {
+                Outcome::Timeout
+            } else {
+                operation.outcome
+            };
+            if outcome == Outcome::Timeout {
+                self.timeout = this;
+            }
             let list = match operation.write {
                 Some(_) => &mut self.writes,
                 None => &mut self.reads,
@@ -124,7 +146,7 @@ impl Clients {
                 at_us: record.at_us,
                 slot: operation.slot,
                 client: operation.client,
-                is_ok: operation.outcome == Outcome::Ok,
+                error: ClientError::of(outcome, code),
                 is_connect: false,
             });
         } else if let Event::Attempt(attempt) = &record.event {
@@ -136,7 +158,7 @@ impl Clients {
                     at_us: record.at_us,
                     slot,
                     client: attempt.client,
-                    is_ok: false,
+                    error: Some(ClientError::NoConnection),
                     is_connect: true,
                 };
                 let list = if is_write {
@@ -157,7 +179,7 @@ impl Clients {
     fn longest_gap(&self, is_write: bool, window: Window<'_>, horizon_us: u64) -> Option<Length> {
         let all = self.all(is_write);
         let latest = all.iter().rev().filter(|operation| window.has(operation));
-        let mut failed = latest.take_while(|operation| !operation.is_ok).peekable();
+        let mut failed = latest.take_while(|operation| !operation.is_ok()).peekable();
         let last_us = failed
             .peek()
             .map_or(horizon_us, |last| last.at_us.min(horizon_us));
@@ -226,13 +248,13 @@ impl History<'_> {
             let lasted = Span::new(operation.issued_us, operation.at_us);
             let waited = clients
                 .waits
-                .during(lasted, operation.slot, operation.is_ok);
+                .during(lasted, operation.slot, operation.is_ok());
             streak.first_us = streak.first_us.min(waited.from_us);
             let from_us = streak
                 .first_us
                 .max(streak.since_success.from_us)
                 .max(self.times.formed_us);
-            if operation.is_ok {
+            if operation.is_ok() {
                 *streak = Streak::after(operation.at_us);
             }
             (from_us < self.times.healed_us())
@@ -290,8 +312,11 @@ impl History<'_> {
     pub(crate) fn first_write_us(&self, window: Window<'_>, from_us: u64) -> Option<u64> {
         let writes = &self.clients.writes;
         let later = &writes[writes.partition_point(|write| write.at_us < from_us)..];
-        let first =
-            window.measure(|window| later.iter().find(|write| write.is_ok && window.has(write)))?;
+        let first = window.measure(|window| {
+            later
+                .iter()
+                .find(|write| write.is_ok() && window.has(write))
+        })?;
         (first.at_us < self.times.horizon_us(from_us)).then_some(first.at_us)
     }
 
@@ -304,7 +329,7 @@ impl History<'_> {
                 continue;
             };
             let streak = &mut streaks[usize::from(shard)];
-            if write.is_ok {
+            if write.is_ok() {
                 let streak = std::mem::replace(streak, Streak::after(write.at_us));
                 ended.extend((streak.failures > 0).then_some((shard, streak)));
             } else {
@@ -379,7 +404,7 @@ impl History<'_> {
 /// `None` if no operation was tried. A gap ends at `horizon_us` at the latest.
 fn longest_gap(all: &[Finished], window: Window<'_>, horizon_us: u64) -> Option<Length> {
     let span = window.span.until(horizon_us);
-    let is_success = |operation: &Finished| operation.is_ok && window.has(operation);
+    let is_success = |operation: &Finished| operation.is_ok() && window.has(operation);
     all.iter()
         .find(|operation| !operation.is_connect && window.has(operation))?;
     let before = &all[..all.partition_point(|operation| operation.at_us < span.from_us)];
@@ -394,7 +419,7 @@ fn longest_gap(all: &[Finished], window: Window<'_>, horizon_us: u64) -> Option<
         let mut tried_us = u64::MAX;
         let success = later.find(|operation| {
             tried_us = tried_us.min(operation.issued_us);
-            operation.is_ok
+            operation.is_ok()
         });
         let to_us = success.map_or(horizon_us, |success| success.at_us.min(horizon_us));
         if tried_us > from_us + IDLE_US {
@@ -444,7 +469,7 @@ mod tests {
             at_us: ended_ms * 1000,
             slot: 7,
             client: 0,
-            is_ok,
+            error: (!is_ok).then_some(ClientError::Timeout),
             is_connect: false,
         };
         let writes: Vec<Finished> = writes.iter().map(finished).collect();

@@ -1,11 +1,12 @@
 //! Failovers: their causes, and the duration of their phases.
 
 use redrill_node::FailoverKind;
+use redrill_sim::trace::PauseKind;
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
 
 use super::{rounded_to_us, since_ms};
-use crate::history::{self, Fault, History, Length, Window};
+use crate::history::{self, Cause, Fault, History, Length, Window};
 
 /// A promotion. Times are in ms after the fault that caused it, unless stated otherwise.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -202,4 +203,17 @@ pub(super) fn pauses_ms(history: &History<'_>) -> Vec<f64> {
         (is_stall || failover.is_false).then(|| history.times.length(absence.span).ms())
     });
     pauses.collect()
+}
+
+pub(super) fn has_replaced_script(history: &History<'_>) -> bool {
+    history.failovers.iter().any(|failover| {
+        let script = |absence: &history::Absence| {
+            history.nodes.whole(
+                absence.node,
+                Cause::Stalled(PauseKind::Script),
+                absence.span,
+            )
+        };
+        failover.absence.as_ref().and_then(script).is_some()
+    })
 }

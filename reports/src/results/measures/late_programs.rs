@@ -7,9 +7,8 @@ use redrill_sim::log::attempt::Attempt;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
 use tiny_sort::stable::sort_by_key;
 
-use super::side_effects::SideEffect;
-use crate::history::{History, NOTABLE_US, Window, ms};
-use crate::text::rough_time;
+use crate::history::{History, NOTABLE_US, Span, Window};
+use crate::results::facts::{Aside, Trouble};
 
 /// A program is late if it has no success for this long after the slots are served again, µs.
 const LATE_US: u64 = 3_000_000;
@@ -20,7 +19,7 @@ const IDLE_US: u64 = 1_000_000;
 /// It is only expected to continue if it had this many successes in the same time before the outage.
 const BUSY: usize = 3;
 
-pub(super) fn find(history: &History<'_>) -> Vec<SideEffect> {
+pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
     let History { model, times, .. } = history;
     let records = &history.trace.records;
     // Shards that only stop because of another one have a shorter outage, so that other one is named.
@@ -28,8 +27,8 @@ pub(super) fn find(history: &History<'_>) -> Vec<SideEffect> {
     sort_by_key(&mut outages, |it| std::cmp::Reverse(it.span.length_us()));
     let mut found = Vec::new();
     let clients = (0..).zip(&model.header().clients);
-    for (client, info) in clients.filter(|it| it.1.is_program) {
-        found.extend(held_while_served(history, client, &info.name));
+    for (client, _) in clients.filter(|it| it.1.is_program) {
+        found.extend(held_while_served(history, client));
         let successes = successes(records, client);
         let end_us = times.load_end_us().min(ended_us(records, client));
         let attempts = attempts(records, client);
@@ -46,26 +45,23 @@ pub(super) fn find(history: &History<'_>) -> Vec<SideEffect> {
                 continue;
             };
             named.push(pause);
-            let least = if pause.1 == end_us { "at least " } else { "" };
-            found.push(SideEffect::new(times, pause, |time| {
-                format!(
-                    "No operation of {} on the slots of {} succeeded for {least}{time}, although they were served again after {}.",
-                    info.name,
-                    model.name(outage.shard),
-                    rough_time(ms(outage.span.length_us())),
-                )
-            }));
+            let trouble = Trouble::LateProgram {
+                client,
+                shard: outage.shard,
+                is_open: pause.1 == end_us,
+                outage_us: outage.span.length_us(),
+            };
+            found.push(Aside {
+                span: Span::new(pause.0, pause.1),
+                trouble,
+            });
         }
     }
     found
 }
 
 /// The longest wait for a node that no outage explains, such as that for a dead replica.
-fn held_while_served(
-    history: &History<'_>,
-    client: ClientNumber,
-    name: &str,
-) -> Option<SideEffect> {
+fn held_while_served(history: &History<'_>, client: ClientNumber) -> Option<Aside> {
     let holds = history.clients.holds.iter().filter(|hold| {
         hold.client == client
             && hold.span.length_us() >= NOTABLE_US
@@ -74,16 +70,13 @@ fn held_while_served(
                 .any(|outage| outage.span.overlaps(hold.span))
     });
     let hold = holds.max_by_key(|hold| hold.span.length_us())?;
-    let node = history.model.name(hold.node?);
-    Some(SideEffect::new(
-        &history.times,
-        (hold.span.from_us, hold.span.to_us),
-        |time| {
-            format!(
-                "{name} sent no data command for {time}, after a connect or a ping to {node} had failed or hung."
-            )
+    Some(Aside {
+        span: hold.span,
+        trouble: Trouble::HeldProgram {
+            client,
+            node: hold.node?,
         },
-    ))
+    })
 }
 
 /// A program that has ended is not late, and neither is one that a step has held up.

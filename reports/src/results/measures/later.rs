@@ -9,14 +9,15 @@ use redrill_sim::trace::Trace;
 use serde::{Deserialize, Serialize};
 
 use super::stale_reads::StaleReads;
-use super::{Measures, Sample, Story, Tally};
+use super::{Measures, RunFacts, Sample, Story, Tally};
+use crate::results::facts::Unsaved;
 use crate::results::summary::weather_run::WeatherRun;
 
 /// In JSON, these are fields of the run. `None` means unknown, as in the results of older releases.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct LaterValues {
-    pub(super) stale_reads: Option<u64>,
+    pub(crate) stale_reads: Option<u64>,
     /// The writes of steps and scripts that the search for lost writes cannot follow.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) unchecked_writes: Option<NonZeroUsize>,
@@ -31,6 +32,8 @@ pub(crate) struct LaterValues {
     pub(crate) hidden_miss: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) stories: Vec<Story>,
+    #[serde(skip)]
+    pub(super) facts: Unsaved<Option<Box<RunFacts>>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) replaced_after_pauses_ms: Vec<f64>,
     /// In a sweep: the runs of the weather once more, after failovers have moved the masters. `None`: that changes nothing.
@@ -46,11 +49,6 @@ impl Measures {
     }
 
     #[doc(hidden)]
-    pub const fn stories_mut(&mut self) -> &mut Vec<Story> {
-        &mut self.later_mut().stories
-    }
-
-    #[doc(hidden)]
     pub const fn weather_after_drift_mut(&mut self) -> &mut Option<Vec<WeatherRun>> {
         &mut self.later_mut().weather_after_drift
     }
@@ -60,23 +58,6 @@ impl Measures {
     #[must_use]
     pub fn replaced_after_pauses_ms(&self) -> &[f64] {
         &self.later().replaced_after_pauses_ms
-    }
-
-    /// Adds what other runs show to an outage, and to those that share its story.
-    #[doc(hidden)]
-    pub fn blame_known_bug(&mut self, outage: usize, bug: &str, sentence: &str) {
-        let Some(story) = self
-            .stories_mut()
-            .iter_mut()
-            .find(|story| story.outages.contains(&outage))
-        else {
-            return;
-        };
-        story.notes.push(sentence.to_owned());
-        for index in story.outages.clone() {
-            self.outages[index].known_bug = Some(bug.to_owned());
-            self.outages[index].explanation += &format!(" {sentence}");
-        }
     }
 }
 

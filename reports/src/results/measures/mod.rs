@@ -18,6 +18,7 @@ mod old_data;
 mod outages;
 #[doc(hidden)]
 pub mod programs;
+mod run_facts;
 mod side_effects;
 mod stale_reads;
 mod stories;
@@ -40,6 +41,9 @@ use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, RunTimes, ms, since_ms};
+#[doc(hidden)]
+pub use crate::results::facts::Blame;
+use crate::results::facts::Unsaved;
 use crate::statistics::quantile;
 
 #[doc(hidden)]
@@ -53,9 +57,10 @@ pub use mistakes::Mistakes;
 #[doc(hidden)]
 pub use old_data::lost_unsaved;
 pub use outages::{OutageReason, ShardOutage};
+pub(crate) use run_facts::RunFacts;
 pub use side_effects::SideEffect;
-pub(crate) use stories::list;
 pub use stories::{Because, Story, StoryEvent, StoryEventKind};
+pub(crate) use stories::{Moment, Subject, Tale, arranged, lines};
 pub(crate) use subjects::Sample;
 pub use unanswered::Unanswered;
 pub use unprotected::longest_without_replica_ms;
@@ -219,23 +224,27 @@ impl Measures {
         let aftermath = tally.states.aftermath(history, unserved.as_deref());
         let is_down = aftermath.as_ref().is_some_and(|left| left.is_down);
         let mut lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
-        let (outages, stories) = outages::all(history, findings, unserved.as_deref());
+        let log = stories::Log::new(history);
+        let (outages, tales) = outages::all(history, &log, findings, unserved.as_deref());
         let later = LaterValues {
-            stories,
+            stories: tales.iter().map(|tale| tale.story(&log.names)).collect(),
             replaced_after_pauses_ms: failovers::pauses_ms(history),
             ..LaterValues::of(trace, findings, &tally, &mut lower_bounds)
         };
         let failovers = failovers::all(history);
         let load_end_us = times.load_end_us();
         let unavailable = tally.availability.end(load_end_us);
-        let side_effects = [
-            tally.stranded.end(model, times),
-            late_programs::find(history),
-            tally.replicas.end(model, times),
-            supervised::find(&trace.records, model, times),
-            unfinished::find(&trace.records, times),
-            Vec::from_iter(tally.unprotected.end(model, times)),
-        ];
+        let asides = side_effects::longest(
+            [
+                tally.stranded.end(history),
+                late_programs::find(history),
+                tally.replicas.end(times),
+                supervised::find(&trace.records, times),
+                unfinished::find(&trace.records, &log.names.steps),
+                Vec::from_iter(tally.unprotected.end(model, times)),
+            ]
+            .concat(),
+        );
         let by_cause = findings.ledger.by_cause().into_iter();
         let programs = programs::all(history, findings, is_down);
         let doubt = programs::doubt_of_repeats(trace, &programs);
@@ -246,7 +255,10 @@ impl Measures {
             steps: steps(history, &failovers),
             failovers,
             outages,
-            side_effects: side_effects::longest(side_effects.concat()),
+            side_effects: asides
+                .iter()
+                .map(|aside| SideEffect::of(aside, times, &log.names))
+                .collect(),
             aftermath,
             unanswered: unanswered::all(history),
             mistakes: tally.mistakes.end(load_end_us),
@@ -267,6 +279,20 @@ impl Measures {
             programs: Annex::new(programs, later, findings),
             lower_bounds: BTreeMap::new(),
         };
+        measures.later_mut().facts = Unsaved(Some(Box::new(RunFacts {
+            steps: if tales.is_empty() {
+                log.steps()
+            } else {
+                Vec::new()
+            },
+            names: log.names,
+            tales,
+            asides,
+            errors: history.clients.errors(),
+            unexpected: Vec::new(),
+            has_script_returned: None,
+            has_replaced_script: failovers::has_replaced_script(history),
+        })));
         for (measure, why) in lower_bounds {
             measures.mark_incomplete(measure, why);
         }
@@ -321,7 +347,7 @@ impl<'a> Tally<'a> {
                 }
             } else if record.event.data().is_none() {
                 tally.states.observe(record);
-                tally.stranded.observe(&record.event);
+                tally.stranded.observe(record);
                 tally.mistakes.observe(&model, &history.nodes, record);
                 tally.bus.observe(&model, record);
                 tally.replicas.observe(&model, history, record);

@@ -11,7 +11,10 @@ impl super::Measures {
     /// [`Self::lost_shards`] as a sentence.
     #[must_use]
     pub fn lost_shards_text(&self) -> Option<String> {
-        let (shards, names) = (&self.lost_shards, super::stories::list(&self.lost_shards));
+        let (shards, names) = (
+            &self.lost_shards,
+            crate::results::words::list(&self.lost_shards),
+        );
         let noun = if shards.len() == 1 { "shard" } else { "shards" };
         (!shards.is_empty()).then(|| {
             format!("All keys of {noun} {names} were deleted, also those from before the drill.")

@@ -6,8 +6,9 @@ use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;
 
-use super::stories::{self, Course, Story};
+use super::stories::{self, Course, Log, Subject, Tale};
 use crate::history::{Cause, Fault, History, Length, Outage, State, Window};
+use crate::results::words::{lead, paragraph};
 
 /// A time in which no master executed writes to the slots of a shard.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -51,7 +52,7 @@ pub struct ShardOutage {
     /// The name of the known bug that made it so long.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known_bug: Option<String>,
-    /// What happened, and why it took so long, in one or two sentences.
+    /// What happened, and why it took so long, in a few sentences.
     pub explanation: String,
 }
 
@@ -101,9 +102,10 @@ impl OutageReason {
 /// `unserved` are the slots without a serving master after the time to recover, if the log says it.
 pub(super) fn all(
     history: &History<'_>,
+    log: &Log<'_>,
     findings: &Findings,
     unserved: Option<&[SlotRange]>,
-) -> (Vec<ShardOutage>, Vec<Story>) {
+) -> (Vec<ShardOutage>, Vec<Tale>) {
     let courses = history.notable_outages().map(|outage| {
         let stays = unserved.map_or(outage.next.is_none(), |slots| outage.has_any_of(slots));
         Course::new(history, outage, outage.length.is_lower_bound && stays)
@@ -117,24 +119,25 @@ pub(super) fn all(
         })
         .collect();
     let groups = stories::groups(history, &courses);
-    for group in &groups {
-        let paragraph = group.paragraph();
-        for index in &group.indexes {
-            all[*index].explanation.clone_from(&paragraph);
-        }
-    }
-    let mut stories = if history.part.is_whole() {
-        stories::all(history, &groups, findings)
+    let mut tales = if history.part.is_whole() {
+        stories::all(log, &groups, findings)
     } else {
         Vec::new()
     };
     let of_clients = of_clients(history);
-    for index in stories.iter_mut().flat_map(|story| &mut story.outages) {
-        *index += of_clients.partition_point(|gap| gap.from_ms < all[*index].from_ms);
+    for tale in &mut tales {
+        let Subject::Outage(impact, indexes) = &mut tale.subject else {
+            continue;
+        };
+        let explanation = paragraph(&impact.said_with_cause(&log.names));
+        for index in indexes {
+            all[*index].explanation.clone_from(&explanation);
+            *index += of_clients.partition_point(|gap| gap.from_ms < all[*index].from_ms);
+        }
     }
     all.extend(of_clients);
     sort_by(&mut all, |one, other| one.from_ms.total_cmp(&other.from_ms));
-    (all, stories)
+    (all, tales)
 }
 
 /// In the order of their starts.
@@ -142,7 +145,7 @@ fn of_clients(history: &History<'_>) -> Vec<ShardOutage> {
     let of_clients = history.gaps_while_served().map(|(shard, window)| {
         let shard = history.model.name(shard);
         ShardOutage {
-            explanation: format!("Shard {shard} was served, but all writes to it failed."),
+            explanation: lead::failing_writes(&shard).text,
             shard,
             reason: OutageReason::NotReady,
             weather: history.nodes.faults.passing_weather(window.span),

@@ -1,5 +1,6 @@
 //! What went wrong although every shard had a master: no outage shows it.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -10,10 +11,11 @@ use redrill_sim::network::Port;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::{sort_by, sort_by_key};
+use tiny_sort::stable::sort_by_key;
 
-use crate::history::{History, NOTABLE_US, RunTimes, ms};
-use crate::text::rough_time;
+use crate::history::{History, NOTABLE_US, RunTimes, Span, ms};
+use crate::results::facts::{Aside, Trouble};
+use crate::results::words::{Names, paragraph};
 
 /// A time in which clients or a replica were in trouble, although the master of the shard served.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -35,18 +37,12 @@ impl SideEffect {
         self.lasted_ms == 0.0
     }
 
-    /// `explain` gets the length in words.
-    pub(super) fn new(
-        times: &RunTimes,
-        (from_us, to_us): (u64, u64),
-        explain: impl FnOnce(&str) -> String,
-    ) -> Self {
-        let lasted_ms = ms(to_us.saturating_sub(from_us));
+    pub(super) fn of(aside: &Aside, times: &RunTimes, names: &Names) -> Self {
         Self {
-            from_ms: times.drill_ms(from_us),
-            lasted_ms,
-            explanation: explain(&rough_time(lasted_ms)),
-            has_lost_clients: false,
+            from_ms: times.drill_ms(aside.span.from_us),
+            lasted_ms: ms(aside.span.length_us()),
+            explanation: paragraph(&aside.said(names)),
+            has_lost_clients: aside.has_lost_clients(),
         }
     }
 }
@@ -58,29 +54,14 @@ impl super::Measures {
 }
 
 /// Hours of weather can have thousands, and each result of a sweep would contain them.
-pub(super) fn longest(mut all: Vec<SideEffect>) -> Vec<SideEffect> {
+pub(super) fn longest(mut all: Vec<Aside>) -> Vec<Aside> {
     const MOST: usize = 10;
-    sort_by(&mut all, |one, other| {
-        other.lasted_ms.total_cmp(&one.lasted_ms)
-    });
-    sort_by_key(&mut all, |effect| {
-        (!effect.has_lost_clients, !effect.is_event())
+    sort_by_key(&mut all, |aside| {
+        let length_us = aside.span.length_us();
+        (!aside.has_lost_clients(), length_us > 0, Reverse(length_us))
     });
     all.truncate(MOST);
     all
-}
-
-/// What a node did that blocked its event loop; `None` if it was paused from outside.
-pub(super) const fn own_work(pause: PauseKind) -> Option<&'static str> {
-    match pause {
-        PauseKind::DebugSleep | PauseKind::Sigstop => None,
-        PauseKind::Disk => Some("waited for its disk"),
-        PauseKind::Fork => Some("forked"),
-        PauseKind::Script => Some("ran a script"),
-        PauseKind::Save => Some("saved its data"),
-        PauseKind::Loading => Some("loaded its data"),
-        PauseKind::Migrate => Some("waited for the target of a MIGRATE"),
-    }
 }
 
 /// Finds the times in which a replica ran, but did not protect its master.
@@ -91,15 +72,14 @@ pub(super) struct ReplicaTroubles {
     /// Replicas that have lost contact with their master, and since when.
     detached: FxHashMap<Pair, u64>,
     blocked: LiteMap<NodeNumber, Blocked>,
-    found: Vec<SideEffect>,
+    found: Vec<Aside>,
 }
 
 /// A replica that does not answer because of its own work.
 #[derive(Debug)]
 struct Blocked {
     since_us: u64,
-    work: &'static str,
-    advice: &'static str,
+    trouble: Trouble,
     was_marked: bool,
 }
 
@@ -128,24 +108,24 @@ impl ReplicaTroubles {
             }
         } else if let Event::Process { node, change } = record.event {
             let ProcessChange::Stalled(pause) = change else {
-                return self.unblocked(model, &history.times, node, at_us);
+                return self.unblocked(node, at_us);
             };
-            if let Some(work) = master_of(node).and(own_work(pause)) {
-                self.block(node, at_us, work, "");
+            if master_of(node).is_some()
+                && !matches!(pause, PauseKind::DebugSleep | PauseKind::Sigstop)
+            {
+                self.block(node, at_us, Trouble::ReplicaBlocked(node, pause));
             }
         } else if let Event::Node { node, fact } = &record.event {
             if let Fact::DeletingOldData { .. } = fact {
-                let advice = " replica-lazy-flush yes avoids that, and a larger repl-backlog-size avoids many copies.";
-                self.block(*node, at_us, "deleted its old data for a full copy", advice);
+                self.block(*node, at_us, Trouble::ReplicaFlushes(*node));
             } else if matches!(fact, Fact::ManualFailoverTimedOut)
                 && master_of(*node).is_some()
                 && let Some((asked_us, _)) = history.elections.manual.until(*node, at_us).last()
             {
-                let name = model.name(*node);
-                let words =
-                    |time: &str| format!("The manual failover to {name} timed out after {time}.");
-                self.found
-                    .push(SideEffect::new(&history.times, (*asked_us, at_us), words));
+                self.add(
+                    Span::new(*asked_us, at_us),
+                    Trouble::FailoverTimedOut(*node),
+                );
             } else if let Fact::MarkedFailing { node, .. } = fact
                 && let Some(blocked) = model.number(*node).and_then(|it| self.blocked.get_mut(&it))
             {
@@ -154,43 +134,33 @@ impl ReplicaTroubles {
         }
     }
 
-    pub(super) fn end(mut self, model: &ClusterModel<'_>, times: &RunTimes) -> Vec<SideEffect> {
+    pub(super) fn end(mut self, times: &RunTimes) -> Vec<Aside> {
         while let Some(node) = self.blocked.keys().next().copied() {
-            self.unblocked(model, times, node, times.ended_us);
+            self.unblocked(node, times.ended_us);
         }
         self.found
     }
 
-    fn block(&mut self, node: NodeNumber, since_us: u64, work: &'static str, advice: &'static str) {
-        let was_marked = false;
+    fn add(&mut self, span: Span, trouble: Trouble) {
+        self.found.push(Aside { span, trouble });
+    }
+
+    fn block(&mut self, node: NodeNumber, since_us: u64, trouble: Trouble) {
         self.blocked.entry(node).or_insert(Blocked {
             since_us,
-            work,
-            advice,
-            was_marked,
+            trouble,
+            was_marked: false,
         });
     }
 
-    fn unblocked(
-        &mut self,
-        model: &ClusterModel<'_>,
-        times: &RunTimes,
-        node: NodeNumber,
-        at_us: u64,
-    ) {
-        let Some(Blocked {
-            since_us,
-            work,
-            advice,
-            was_marked: true,
-        }) = self.blocked.remove(&node)
-        else {
-            return;
-        };
-        let name = model.name(node);
-        self.found.push(SideEffect::new(times, (since_us, at_us), |time| {
-            format!("{name} was marked FAIL, because it did not answer for {time} while it {work}.{advice}")
-        }));
+    fn unblocked(&mut self, node: NodeNumber, at_us: u64) {
+        if let Some(blocked) = self
+            .blocked
+            .remove(&node)
+            .filter(|blocked| blocked.was_marked)
+        {
+            self.add(Span::new(blocked.since_us, at_us), blocked.trouble);
+        }
     }
 
     /// If the master was replaced or stopped serving, its outage says more.
@@ -210,13 +180,11 @@ impl ReplicaTroubles {
         let is_long =
             at_us.saturating_sub(since_us) >= history.nodes.timeout_us(at_us).max(NOTABLE_US);
         if follows && is_long && model.accepts_writes(pair.1) {
-            let [replica, master] = [pair.0, pair.1].map(|node| model.name(node));
-            self.found
-                .push(SideEffect::new(&history.times, (since_us, at_us), |time| {
-                    format!(
-                        "{replica} could not reach {master} for {time}, so it received no writes."
-                    )
-                }));
+            let (replica, master) = pair;
+            self.add(
+                Span::new(since_us, at_us),
+                Trouble::ReplicaDetached { replica, master },
+            );
         }
     }
 }

@@ -8,12 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::Fact;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
-use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
+use redrill_sim::network::Port;
+use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome, Record};
+use rustc_hash::FxHashMap;
 use tiny_sort::stable::sort_by_key;
 
-use super::side_effects::SideEffect;
-use super::stories::list;
-use crate::history::{NOTABLE_US, Outage, RunTimes};
+use crate::history::{History, NOTABLE_US, Outage, RunTimes, Span};
+use crate::results::facts::{Access, Aside, Hurdle, Stranded, Trouble};
 
 /// Fewer failures in a row can be bad luck.
 const MIN_FAILURES: u32 = 3;
@@ -36,6 +37,8 @@ pub(super) struct StrandedClients<'a> {
     outdated: BTreeSet<(ClientNumber, NodeNumber)>,
     /// The fewest replicas with which a `WAIT` has returned, but at least one.
     awaited: Option<u16>,
+    /// The times without contact on the client port.
+    cuts: FxHashMap<Pair, Vec<Span>>,
 }
 
 /// Operations of a client that failed in a row.
@@ -44,7 +47,7 @@ struct Failures {
     client: ClientNumber,
     master: NodeNumber,
     are_writes: bool,
-    obstacle: Obstacle,
+    hurdle: Hurdle,
     count: u32,
     from_us: u64,
     /// When the last one was due.
@@ -65,10 +68,10 @@ impl Failures {
     }
 
     fn is_lost(&self, times: &RunTimes) -> bool {
-        use Obstacle::{NoAddress, NoConnection, OldAddress, WrongNode};
+        use Hurdle::{NoAddress, NoConnection, OldAddress, WrongNode};
         self.is_open
             && matches!(
-                self.obstacle,
+                self.hurdle,
                 OldAddress | WrongNode | NoAddress | NoConnection
             )
             && times
@@ -78,20 +81,8 @@ impl Failures {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum Obstacle {
-    NoContact,
-    OldAddress,
-    WrongNode,
-    NoAddress,
-    NoConnection,
-    Wait,
-    NoReply,
-    Errors,
-}
-
 impl<'a> StrandedClients<'a> {
-    pub(super) const fn new(unserved: &'a [Outage]) -> Self {
+    pub(super) fn new(unserved: &'a [Outage]) -> Self {
         Self {
             later: unserved,
             begun: Vec::new(),
@@ -100,11 +91,27 @@ impl<'a> StrandedClients<'a> {
             has_worked: Vec::new(),
             outdated: BTreeSet::new(),
             awaited: None,
+            cuts: FxHashMap::default(),
         }
     }
 
-    pub(super) fn observe(&mut self, event: &Event) {
-        if let Event::AddressChanged { node, .. } = event {
+    pub(super) fn observe(&mut self, record: &Record) {
+        let event = &record.event;
+        if let Event::Contact(change) = event
+            && change.port == Port::Client
+        {
+            for pair in &change.lost {
+                self.cuts
+                    .entry(*pair)
+                    .or_default()
+                    .push(Span::since(record.at_us));
+            }
+            for pair in &change.regained {
+                if let Some(cut) = self.cuts.get_mut(pair).and_then(|cuts| cuts.last_mut()) {
+                    cut.to_us = record.at_us;
+                }
+            }
+        } else if let Event::AddressChanged { node, .. } = event {
             let clients = (0..).zip(&self.has_worked).filter(|it| *it.1);
             self.outdated.extend(clients.map(|it| (it.0, *node)));
         } else if let Event::Node { fact, .. } = event
@@ -132,13 +139,13 @@ impl<'a> StrandedClients<'a> {
         }
     }
 
-    fn obstacle(
+    fn hurdle(
         &self,
         model: &ClusterModel<'_>,
         unreachable: &BTreeSet<Pair>,
         operation: &Operation,
         master: NodeNumber,
-    ) -> Obstacle {
+    ) -> Hurdle {
         let host = (model.header().nodes.len() as u16).saturating_add(operation.client);
         let is_outdated = |node| {
             self.outdated.contains(&(operation.client, node))
@@ -151,19 +158,19 @@ impl<'a> StrandedClients<'a> {
                 && !unreachable.contains(&(*node, master))
         });
         if unreachable.contains(&(host, master)) {
-            Obstacle::NoContact
+            Hurdle::NoContact
         } else if operation.outcome == Outcome::Unreachable
             && operation.node.is_some_and(is_outdated)
         {
-            Obstacle::OldAddress
+            Hurdle::OldAddress
         } else if operation.node == Some(master)
             && self
                 .awaited
                 .is_some_and(|awaited| in_sync.count() < awaited.into())
         {
-            Obstacle::Wait
+            Hurdle::Wait
         } else {
-            Obstacle::of(operation, master)
+            Hurdle::of(operation, master)
         }
     }
 
@@ -193,12 +200,12 @@ impl<'a> StrandedClients<'a> {
         } else if !self.is_in_outage(operation, at_us)
             && let Some(master) = master_of(model, operation.slot)
         {
-            let obstacle = self.obstacle(model, unreachable, operation, master);
+            let hurdle = self.hurdle(model, unreachable, operation, master);
             let first = Failures {
                 client,
                 master,
                 are_writes,
-                obstacle,
+                hurdle,
                 count: 0,
                 from_us: due_us,
                 to_us: due_us,
@@ -215,8 +222,8 @@ impl<'a> StrandedClients<'a> {
             if outages.any(|outage| outage.main.node == master) {
                 self.ended.push(std::mem::replace(failures, first));
             }
-            if matches!(obstacle, Obstacle::OldAddress | Obstacle::Wait) {
-                failures.obstacle = obstacle;
+            if matches!(hurdle, Hurdle::OldAddress | Hurdle::Wait) {
+                failures.hurdle = hurdle;
             }
             failures.count += 1;
             failures.to_us = failures.to_us.max(due_us);
@@ -243,8 +250,9 @@ impl<'a> StrandedClients<'a> {
             .any(|it| (it.first..=it.last).contains(&operation.slot))
     }
 
-    /// Failures with the same obstacle at the same time share a sentence.
-    pub(super) fn end(self, model: &ClusterModel<'_>, times: &RunTimes) -> Vec<SideEffect> {
+    /// Failures with the same hurdle at the same time share a sentence.
+    pub(super) fn end(self, history: &History<'_>) -> Vec<Aside> {
+        let times = &history.times;
         let open = self.open.into_values().map(|it| Failures {
             is_open: true,
             ..it
@@ -257,14 +265,14 @@ impl<'a> StrandedClients<'a> {
         let mut all: Vec<Failures> = all
             .filter(|it| it.count >= MIN_FAILURES && it.to_us - it.from_us >= NOTABLE_US)
             .collect();
-        sort_by_key(&mut all, |it| (it.obstacle, it.is_lost(times), it.from_us));
+        sort_by_key(&mut all, |it| (it.hurdle, it.is_lost(times), it.from_us));
         let groups = all.chunk_by(|one, next| {
-            (one.obstacle, one.is_lost(times)) == (next.obstacle, next.is_lost(times))
+            (one.hurdle, one.is_lost(times)) == (next.hurdle, next.is_lost(times))
                 && next.from_us <= one.to_us
         });
         groups
             .flat_map(by_side)
-            .filter_map(|group| explain(&group, model, times))
+            .filter_map(|group| aside(&group, &self.cuts, history))
             .collect()
     }
 }
@@ -292,41 +300,45 @@ fn master_of(model: &ClusterModel<'_>, slot: u16) -> Option<NodeNumber> {
         .map(|it| it.0)
 }
 
-fn explain(group: &[Failures], model: &ClusterModel<'_>, times: &RunTimes) -> Option<SideEffect> {
-    let longest = group.iter().max_by_key(|it| it.to_us - it.from_us)?;
-    let clients: BTreeSet<usize> = group.iter().map(|it| it.client.into()).collect();
-    let clients = clients
+fn aside(
+    group: &[Failures],
+    cuts: &FxHashMap<Pair, Vec<Span>>,
+    history: &History<'_>,
+) -> Option<Aside> {
+    let longest = group
+        .iter()
+        .max_by_key(|failures| failures.to_us - failures.from_us)?;
+    let span = Span::new(longest.from_us, longest.to_us);
+    let clients: BTreeSet<ClientNumber> = group.iter().map(|failures| failures.client).collect();
+    let masters: BTreeSet<NodeNumber> = group.iter().map(|failures| failures.master).collect();
+    let host = (history.trace.header.nodes.len() as u16).saturating_add(longest.client);
+    let own_cuts = cuts
+        .get(&(host, longest.master))
+        .filter(|_| longest.hurdle == Hurdle::NoContact);
+    let mut own_cuts = own_cuts
         .into_iter()
-        .filter_map(|it| Some(&model.header().clients.get(it)?.name));
-    let clients = list(&Vec::from_iter(clients));
-    let masters: BTreeSet<NodeNumber> = group.iter().map(|it| it.master).collect();
-    let masters = list(&Vec::from_iter(
-        masters.into_iter().map(|it| model.name(it)),
-    ));
-    let verb = match group.iter().filter(|it| it.are_writes).count() {
-        0 => "read from",
-        writes if writes == group.len() => "write to",
-        _ => "use",
+        .flatten()
+        .filter(|cut| cut.overlaps(span));
+    let cut = own_cuts.next().filter(|_| own_cuts.next().is_none());
+    let stranded = Stranded {
+        clients: clients.into_iter().collect(),
+        masters: masters.into_iter().collect(),
+        access: match group.iter().filter(|failures| failures.are_writes).count() {
+            0 => Access::Reads,
+            writes if writes == group.len() => Access::Writes,
+            _ => Access::All,
+        },
+        hurdle: longest.hurdle,
+        cut: cut.map(|cut| history.times.length(*cut)),
+        is_lost: longest.is_lost(&history.times),
     };
-    let why = longest.obstacle.words();
-    let has_lost_clients = longest.is_lost(times);
-    let end = if has_lost_clients {
-        ", until the run ended"
-    } else {
-        ""
-    };
-    let effect = SideEffect::new(times, (longest.from_us, longest.to_us), |time| {
-        format!(
-            "{clients} could not {verb} {masters} for {time} or more{end}, although the slots were served: {why}."
-        )
-    });
-    Some(SideEffect {
-        has_lost_clients,
-        ..effect
+    Some(Aside {
+        span,
+        trouble: Trouble::Stranded(stranded),
     })
 }
 
-impl Obstacle {
+impl Hurdle {
     fn of(operation: &Operation, master: NodeNumber) -> Self {
         match operation.outcome {
             _ if operation.node.is_some_and(|node| node != master) => Self::WrongNode,
@@ -336,19 +348,6 @@ impl Obstacle {
             Outcome::Ok | Outcome::ClusterDown | Outcome::TooManyRedirects | Outcome::Error => {
                 Self::Errors
             }
-        }
-    }
-
-    const fn words(self) -> &'static str {
-        match self {
-            Self::NoContact => "the network did not let requests or replies pass",
-            Self::OldAddress => "the requests went to an old address",
-            Self::WrongNode => "the requests went to another node",
-            Self::NoAddress => "no slot map with a usable address arrived",
-            Self::NoConnection => "no connection was established",
-            Self::Wait => "WAIT found too few replicas",
-            Self::NoReply => "the replies did not arrive in time",
-            Self::Errors => "the replies were errors",
         }
     }
 }

@@ -1,19 +1,15 @@
 //! What a supervisor has done that a reader would not expect: stops by probes, kills, and pods without a host.
 
 use litemap::LiteMap;
-use redrill_sim::checkers::ClusterModel;
 use redrill_sim::log::supervised::{Happening, Supervised};
 use redrill_sim::trace::{NodeNumber, Record};
 
-use super::{RunTimes, SideEffect};
+use crate::history::{RunTimes, Span};
+use crate::results::facts::{Aside, Trouble};
 
 const BRIEF_US: u64 = 30_000_000;
 
-pub(super) fn find(
-    records: &[Record],
-    model: &ClusterModel<'_>,
-    times: &RunTimes,
-) -> Vec<SideEffect> {
+pub(super) fn find(records: &[Record], times: &RunTimes) -> Vec<Aside> {
     let mut by_node: LiteMap<NodeNumber, Vec<(u64, &Supervised)>> = LiteMap::new();
     for record in records {
         if let Some(it) = record.event.supervised() {
@@ -32,26 +28,18 @@ pub(super) fn find(
         let meant = Vec::from_iter(all.iter().filter(|it| it.1.what == what));
         let ((from_us, first), (last_us, _)) = (meant.first()?, meant.last()?);
         let end = all.iter().find(|it| it.0 >= *last_us && it.1.what == ends);
-        let span = (*from_us, end.map_or(times.ended_us, |it| it.0));
-        let often = match meant.len() {
-            1 => String::new(),
-            count => format!(" That happens {count} times."),
-        };
+        let span = Span::new(*from_us, end.map_or(times.ended_us, |(at_us, _)| *at_us));
+        let is_pending = what == Happening::Pending;
         // An ordered set always waits a little.
-        let is_brief = end.is_some() && what == Happening::Pending && span.1 - span.0 < BRIEF_US;
-        (!is_brief).then(|| {
-            SideEffect::new(times, span, |time| {
-                let outcome = match (end, ends) {
-                    (None, Happening::Ready) => {
-                        "It is not ready again when the run ends".to_owned()
-                    }
-                    (None, _) => "That is still so when the run ends".to_owned(),
-                    (Some(_), Happening::Ready) => format!("It is ready again after {time}"),
-                    (Some(_), _) => format!("That lasts for {time}"),
-                };
-                format!("{} {}.{often} {outcome}.", model.name(*node), first.words)
-            })
-        })
+        let is_brief = end.is_some() && is_pending && span.length_us() < BRIEF_US;
+        let trouble = Trouble::Supervised {
+            node: *node,
+            words: first.words.clone(),
+            times: meant.len(),
+            is_pending,
+            has_ended: end.is_some(),
+        };
+        (!is_brief).then_some(Aside { span, trouble })
     });
     found.collect()
 }

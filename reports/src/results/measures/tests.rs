@@ -350,7 +350,7 @@ fn an_outage_counts_with_and_without_a_failover() {
     assert_eq!(outage.lasted_ms, 3520.0);
     assert_eq!(
         outage.explanation,
-        "Shard m2 was down for 3.52 s (step 1: m2 was killed). r2 took over."
+        "Commands for m2's shard failed for 3.5 s. The fault was step 1: m2 is killed. r2 took over."
     );
     let failover = &measures.failovers[0];
     assert_eq!(outage.write_gap_ms, failover.write_gap_ms);

@@ -1,12 +1,14 @@
 //! Optional steps that began and stopped halfway. They change no verdict, but leave the cluster in another state than the
 //! drill says.
 
+use redrill_sim::log::hidden_event::StepNumbers;
 use redrill_sim::trace::{Event, Record};
 use rustc_hash::FxHashSet;
 
-use super::{RunTimes, SideEffect};
+use crate::history::Span;
+use crate::results::facts::{Aside, Trouble};
 
-pub(super) fn find(records: &[Record], times: &RunTimes) -> Vec<SideEffect> {
+pub(super) fn find(records: &[Record], numbers: &StepNumbers) -> Vec<Aside> {
     let mut begun = FxHashSet::default();
     let mut found = Vec::new();
     for record in records {
@@ -19,14 +21,13 @@ pub(super) fn find(records: &[Record], times: &RunTimes) -> Vec<SideEffect> {
         } = &record.event
             && begun.remove(step)
         {
-            let sentence = format!(
-                "Step {} did not finish: {}.",
-                step + 1,
-                why.trim_end_matches('.')
-            );
-            found.push(SideEffect::new(times, (record.at_us, record.at_us), |_| {
-                sentence
-            }));
+            found.push(Aside {
+                span: Span::new(record.at_us, record.at_us),
+                trouble: Trouble::Unfinished {
+                    step: numbers.of(*step),
+                    why: why.clone(),
+                },
+            });
         }
     }
     found

@@ -7,11 +7,10 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
 use redrill_sim::trace::{Evidence, NodeNumber, Phase, Record, Trace};
 
-use super::stories::list;
-use super::{RunTimes, SideEffect, ms};
-use crate::history::NOTABLE_US;
+use super::{RunTimes, ms};
 use crate::history::replication::{changes_replicas, replicated_masters};
-use crate::text::rough_time;
+use crate::history::{NOTABLE_US, Span};
+use crate::results::facts::{Aside, Trouble};
 
 #[derive(Debug, Default)]
 pub(super) struct Unprotected {
@@ -80,7 +79,7 @@ impl Unprotected {
     }
 
     /// Nothing for a cluster that has no replicas at all: its owner knows that.
-    pub(super) fn end(self, model: &ClusterModel<'_>, times: &RunTimes) -> Option<SideEffect> {
+    pub(super) fn end(self, model: &ClusterModel<'_>, times: &RunTimes) -> Option<Aside> {
         let header = model.header();
         let has_replicas = header.nodes.iter().any(|it| it.replica_of.is_some());
         if !has_replicas || !header.has(Evidence::Replication) {
@@ -90,20 +89,12 @@ impl Unprotected {
         let mut long = self.ended;
         long.retain(|_, (_, for_us)| *for_us > NOTABLE_US.max(drill_us / 2));
         let (from_us, for_us) = long.values().copied().min_by_key(|it| it.1)?;
-        let masters = list(&Vec::from_iter(long.keys().map(|it| model.name(*it))));
-        let (least, drill) = (
-            if long.len() > 1 { "at least " } else { "" },
-            rough_time(ms(drill_us)),
-        );
-        Some(SideEffect::new(
-            times,
-            (from_us, from_us + for_us),
-            |time| {
-                format!(
-                    "{masters} had no replica in sync for {least}{time} of the drill's {drill}. Writes of that time had no second copy."
-                )
+        Some(Aside {
+            span: Span::new(from_us, from_us + for_us),
+            trouble: Trouble::Unprotected {
+                masters: long.keys().copied().collect(),
             },
-        ))
+        })
     }
 }
 

@@ -1,12 +1,12 @@
-//! The three questions that every result answers first.
+//! Three questions that the details of each result answer.
 
 use std::collections::BTreeMap;
 
-use redrill_sim::checkers::{Invariant, LossCause, RuleResult};
+use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::scenario::{Measure, Statistic, Unit};
 use rustc_hash::FxHashMap;
 
-use super::assessment::{Assessment, Issue};
+use super::assessment::Assessment;
 use super::with_aborted;
 use crate::results::expectations::summarize;
 use crate::results::lead::Spread;
@@ -43,7 +43,7 @@ impl Assessment<'_> {
         }
     }
 
-    fn result(&self, code: Invariant) -> Option<RuleResult> {
+    pub(super) fn result(&self, code: Invariant) -> Option<RuleResult> {
         self.runs
             .iter()
             .filter_map(|run| run.invariants.get(&code).copied())
@@ -80,7 +80,7 @@ impl Assessment<'_> {
     }
 
     /// The longest outage of each run that had one.
-    pub(super) fn outages(&self) -> Option<Spread> {
+    fn outages(&self) -> Option<Spread> {
         let longest = self
             .measures()
             .flat_map(|run| run.values(Measure::CoverageGap));
@@ -121,7 +121,7 @@ impl Assessment<'_> {
     }
 
     /// The longest write gap, if it was worse than the longest outage.
-    pub(super) fn longer_gap(&self) -> Option<Value> {
+    fn longer_gap(&self) -> Option<Value> {
         let outage = self.statistic(Measure::CoverageGap, Statistic::Max);
         let gaps = self
             .measures()
@@ -178,18 +178,6 @@ impl Assessment<'_> {
         why.map_or_else(|| "unknown".to_owned(), |why| format!("unknown: {why}"))
     }
 
-    /// The cause that has lost the most writes.
-    fn main_loss(&self) -> Option<LossCause> {
-        let lost = |cause: &LossCause| -> u64 {
-            let of_runs = self
-                .measures()
-                .filter_map(|run| run.lost_by_cause.get(cause.code()));
-            of_runs.sum()
-        };
-        let causes = LossCause::ALL.iter().copied();
-        causes.max_by_key(lost).filter(|cause| lost(cause) > 0)
-    }
-
     /// The headline of a drill that passes although it loses writes.
     pub(super) fn allowed_loss(&self) -> Option<String> {
         let lost = self.statistic(Measure::LostAckedWrites, Statistic::Count);
@@ -220,42 +208,5 @@ impl Assessment<'_> {
     #[must_use]
     pub fn unlimited_loss(&self) -> Option<String> {
         self.allowed_loss().filter(|_| !self.limits_losses)
-    }
-
-    pub(crate) fn to_do(&self) -> String {
-        let mut problems = self
-            .measures()
-            .flat_map(|run| &run.aftermath)
-            .flat_map(|left| &left.problems);
-        let remedy = problems.clone().find(|problem| !problem.remedy.is_empty());
-        match (self.worst(), remedy, self.main_loss()) {
-            (Some(Issue::Broken(_)), ..) => {
-                "Repeat the run with the command below, and look at the invariant in its report."
-            }
-            (_, Some(problem), _) => return format!("{}.", problem.remedy),
-            (worst, ..) if worst == Some(Issue::NotRecovered) || problems.next().is_some() => {
-                "unknown: `redrill run` with the seed tries a repair"
-            }
-            (Some(Issue::ProgramFailed(_)), ..) if self.unmeasured_error().is_some() => {
-                "Look at the line that the error names, and at the cluster at that time."
-            }
-            (Some(Issue::ProgramFailed(_)), ..) => {
-                "Look at the output of the program, and at its commands around the fault."
-            }
-            (Some(Issue::Step(_) | Issue::Limit(_)), ..) => "Look at what the drill expected.",
-            (Some(_), ..) => "Read what happened, below.",
-            (None, _, Some(cause)) => {
-                return format!("redrill explain {} describes this loss, and redrill run --what-helps tries remedies.", cause.label());
-            }
-            (None, ..)
-                if self
-                    .statistic(Measure::CoverageGap, Statistic::Max)
-                    .at_least =>
-            {
-                "Read what happened, below: the drill ended before the outage did."
-            }
-            (None, ..) => "Nothing: the cluster needs no operator.",
-        }
-        .to_owned()
     }
 }

@@ -35,8 +35,8 @@ pub enum Issue<'a> {
     RefusedReplica,
     ProgramFailed(Shown<'a>),
     UnexpectedOutage(Shown<'a>),
-    /// The `expect` of a step was missed, or the step did not run.
-    Step(&'a EvaluatedStep),
+    /// The `expect` of a step was missed, or the step did not run. With its number in the file.
+    Step(&'a EvaluatedStep, u32),
     /// A limit of `[expect]` was missed, or the values do not decide it.
     Limit(&'a EvaluatedExpectation<AnyMeasure>),
     Interrupted,
@@ -52,7 +52,7 @@ impl Issue<'_> {
             | Self::RefusedReplica
             | Self::ProgramFailed(_)
             | Self::UnexpectedOutage(_) => DrillOutcome::ExpectationMissed,
-            Self::Step(step) => step.outcome.into(),
+            Self::Step(step, _) => step.outcome.into(),
             Self::Limit(limit) => limit.outcome.into(),
             Self::Interrupted | Self::NotJudged(_) => DrillOutcome::Inconclusive,
         }
@@ -68,7 +68,7 @@ impl Issue<'_> {
             Self::UnexpectedOutage(_) => (4, 0),
             Self::Interrupted => (5, 0),
             Self::NotJudged(_) => (6, 0),
-            Self::Step(step) => (7, step.step.into()),
+            Self::Step(_, number) => (7, number as usize),
             Self::Limit(limit) => (8, limit.line),
         };
         (Reverse(self.outcome()), rank, which)
@@ -105,10 +105,22 @@ impl RunSummary {
                 .chain(&self.error)
                 .map(|why| Issue::NotJudged(Shown(why))),
         );
-        issues.extend(self.steps_expected.iter().map(Issue::Step));
+        issues.extend(
+            self.steps_expected
+                .iter()
+                .map(|step| Issue::Step(step, self.number_of_step(step.step))),
+        );
         issues.retain(|issue| issue.outcome() != DrillOutcome::Pass);
         sort_by_key(&mut issues, |issue| issue.key());
         issues
+    }
+
+    /// As the file has it. A result that was read from JSON does not know which steps `each` has made.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn number_of_step(&self, step: u16) -> u32 {
+        let facts = self.measures.as_ref().and_then(Measures::facts);
+        facts.map_or(u32::from(step) + 1, |facts| facts.names.steps.of(step))
     }
 
     /// The worst result of the verdict and the steps' expectations.
@@ -123,9 +135,11 @@ impl RunSummary {
 #[doc(hidden)]
 pub struct Assessment<'a> {
     pub(super) runs: Vec<&'a RunSummary>,
-    issues: Vec<Issue<'a>>,
+    pub(super) issues: Vec<Issue<'a>>,
     pub(super) limits_losses: bool,
-    unmet: Vec<EvaluatedExpectation<AnyMeasure>>,
+    /// How many the drill has.
+    pub(super) limits: usize,
+    pub(super) unmet: Vec<EvaluatedExpectation<AnyMeasure>>,
 }
 
 impl Summary {
@@ -160,6 +174,7 @@ impl<'a> Assessment<'a> {
             limits_losses: limits
                 .iter()
                 .any(|limit| limit.measure == AnyMeasure::LostAckedWrites),
+            limits: limits.len(),
             unmet: unmet.cloned().collect(),
         }
     }
@@ -197,8 +212,8 @@ impl<'a> Assessment<'a> {
             }
             Some(Issue::ProgramFailed(_)) => "your program failed",
             Some(Issue::UnexpectedOutage(_)) => "a shard was down, and no failover ended that",
-            Some(Issue::Step(_) | Issue::Limit(_)) if is_missed => "an expectation was missed",
-            Some(Issue::Step(_) | Issue::Limit(_)) => "an expectation could not be decided",
+            Some(Issue::Step(..) | Issue::Limit(_)) if is_missed => "an expectation was missed",
+            Some(Issue::Step(..) | Issue::Limit(_)) => "an expectation could not be decided",
             Some(Issue::Interrupted) => "not all seeds ran",
             Some(Issue::NotJudged(_)) => "not every run could be judged",
             // Such clients break no promise of the servers, but must not go unnoticed.

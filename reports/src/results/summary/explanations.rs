@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
-use redrill_sim::scenario::{Measure, Unit};
-use rustc_hash::FxHashMap;
+use redrill_sim::scenario::Measure;
 use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, RunSummary};
-use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, Story, programs};
+use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, programs};
+use crate::results::words::{Said, lead, losses, paragraph, rows};
 
 const MAX_EXPLANATIONS: usize = 5;
 
@@ -37,45 +37,32 @@ enum Topic {
 
 /// An explanation.
 #[derive(Clone, Debug)]
-pub struct Line<'a> {
+pub struct Line {
     topic: Topic,
     /// Orders the lines of one topic: a time, or a number of writes.
     weight: u64,
     pub text: String,
-    /// What a program printed last.
-    pub output: Vec<&'a str>,
-    /// It says the same as the text, event by event.
-    pub story: Option<&'a Story>,
-    pub(super) seed: u64,
 }
 
-impl Line<'_> {
+impl Line {
     /// Whether it says that the user's code has a problem, although the verdict may be PASS.
     #[doc(hidden)]
     #[must_use]
     pub const fn is_warning(&self) -> bool {
         matches!(self.topic, Topic::HiddenMiss | Topic::RepeatedWrites)
     }
+
+    pub(super) const fn is_note(&self) -> bool {
+        matches!(self.topic, Topic::Note)
+    }
 }
 
 impl Topic {
-    const fn line(self, weight: u64, text: String) -> Line<'static> {
+    const fn line(self, weight: u64, text: String) -> Line {
         Line {
             topic: self,
             weight,
             text,
-            output: Vec::new(),
-            story: None,
-            seed: 0,
-        }
-    }
-}
-
-impl<'a> Line<'a> {
-    pub(super) fn of_story(story: &'a Story) -> Self {
-        Self {
-            story: Some(story),
-            ..Topic::Outage.line(0, String::new())
         }
     }
 }
@@ -89,13 +76,12 @@ pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
     lines.into_iter().map(|line| line.text).collect()
 }
 
-impl<'a> Assessment<'a> {
+impl Assessment<'_> {
     /// See [`explanations`].
     #[must_use]
-    pub fn explanations(&self) -> Vec<Line<'a>> {
+    pub fn explanations(&self) -> Vec<Line> {
         let has_many = self.runs.len() > 1;
-        let with_seed = |run: &RunSummary, mut line: Line<'a>| {
-            line.seed = run.seed;
+        let with_seed = |run: &RunSummary, mut line: Line| {
             if has_many {
                 line.text = format!("Seed {}: {}", run.seed, line.text);
             }
@@ -138,29 +124,22 @@ fn notes(run: &RunSummary) -> impl Iterator<Item = &String> {
     programs.flat_map(|program| &program.notes)
 }
 
-fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
+fn lines_of(summary: &RunSummary) -> Vec<Line> {
     let mut lines = Vec::new();
     if let Some(rule) = summary.violations.first() {
         let words = rule.words.trim_end_matches('.');
-        let mut stories = summary.measures.iter().flat_map(Measures::stories);
-        lines.push(Line {
-            story: stories.find(|story| story.invariant.is_some()),
-            ..Topic::Broken(rule.code).line(
-                0,
-                format!("Invariant {} broke: {words}.", rule.code.label()),
-            )
-        });
+        lines.push(Topic::Broken(rule.code).line(
+            0,
+            format!("Invariant {} broke: {words}.", rule.code.label()),
+        ));
     }
     let Some(run) = &summary.measures else {
         return lines;
     };
     let headline = programs::worst(run.programs.iter()).and_then(|program| program.headline());
     let saved = || Some(programs::saved_headline(summary.client_errors.first()?));
-    if let Some((text, output)) = headline.or_else(saved) {
-        lines.push(Line {
-            output,
-            ..Topic::Program.line(summary.client_errors.len() as u64, text)
-        });
+    if let Some((text, _)) = headline.or_else(saved) {
+        lines.push(Topic::Program.line(summary.client_errors.len() as u64, text));
     }
     lines.extend(
         run.later()
@@ -179,7 +158,7 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
     lines.extend(
         outages(run)
             .chain(lost_writes(run))
-            .chain(quiet_failovers(run)),
+            .chain(quiet_failovers(run).map(|said| Topic::Failover.line(0, said.text))),
     );
     if let Some(aftermath) = &run.aftermath {
         lines.extend(left(
@@ -200,23 +179,19 @@ fn lines_of(summary: &RunSummary) -> Vec<Line<'_>> {
     lines
 }
 
-fn outages(run: &Measures) -> impl Iterator<Item = Line<'_>> {
-    let stories: FxHashMap<_, _> = run
-        .stories()
-        .iter()
-        .flat_map(|story| story.outages.iter().map(move |index| (*index, story)))
-        .collect();
-    let all = run
-        .outages
-        .iter()
-        .enumerate()
-        .filter(|(_, outage)| outage.lasted_ms > 0.0);
+fn outages(run: &Measures) -> impl Iterator<Item = Line> {
+    let all = run.outages.iter().filter(|outage| outage.lasted_ms > 0.0);
     // An outage that follows from another one is part of the explanation of that one.
     let mut told_until_ms = 0.0_f64;
-    all.filter_map(move |(index, outage)| {
+    let mut has_open_cause = false;
+    all.filter_map(move |outage| {
         if !outage.reason.is_knock_on() {
             told_until_ms = told_until_ms.max(outage.from_ms + outage.lasted_ms);
-        } else if outage.from_ms < told_until_ms && !outage.failed_over {
+            has_open_cause |= outage.is_open;
+        } else if outage.from_ms < told_until_ms
+            && !outage.failed_over
+            && (has_open_cause || !outage.is_permanent)
+        {
             return None;
         }
         let is_unresolved = outage.is_open || outage.deserved_failover && !outage.failed_over;
@@ -225,83 +200,49 @@ fn outages(run: &Measures) -> impl Iterator<Item = Line<'_>> {
         } else {
             Topic::Outage
         };
-        Some(Line {
-            story: stories.get(&index).copied(),
-            ..topic.line(outage.lasted_ms as u64, outage.explanation.clone())
-        })
+        Some(topic.line(outage.lasted_ms as u64, outage.explanation.clone()))
     })
 }
 
-fn lost_writes(run: &Measures) -> Option<Line<'_>> {
+fn lost_writes(run: &Measures) -> Option<Line> {
     let most = run.losses.first()?;
-    let mut count = run
-        .values(Measure::LostAckedWrites)
-        .first()?
-        .words(Unit::Number);
-    count[..1].make_ascii_uppercase();
-    let what = if run.lost_acked_writes == 1 {
-        "write was"
-    } else {
-        "writes were"
-    };
-    let which = if run.losses.len() > 1 {
-        ". The most frequent cause"
-    } else {
-        ""
-    };
-    let text = format!("{count} acknowledged {what} lost{which}: {}.", most.why);
-    Some(Line {
-        story: run
-            .stories()
-            .iter()
-            .min_by_key(|story| Reverse(story.lost_writes)),
-        ..Topic::LostWrites.line(run.lost_acked_writes, text)
-    })
+    let may_be_more = run.lower_bounds.contains_key(&Measure::LostAckedWrites);
+    let sentences = [
+        losses::count(run.lost_acked_writes, may_be_more),
+        losses::cause(&most.why, run.losses.len() == 1),
+    ];
+    Some(Topic::LostWrites.line(run.lost_acked_writes, paragraph(&sentences)))
 }
 
 /// The failovers that nobody asked for, and that no outage tells.
-fn quiet_failovers(run: &Measures) -> impl Iterator<Item = Line<'_>> {
+pub(super) fn quiet_failovers(run: &Measures) -> impl Iterator<Item = Said> {
     let quiet = run.failovers.iter().filter(|failover| {
         let mut outages = run.outages.iter();
         failover.how == FailoverHow::Automatic
             && (failover.is_false || failover.step.is_some())
             && !outages.any(|outage| outage.failed_over && outage.step == failover.step)
     });
-    quiet.map(|failover| {
-        let step = match failover.step {
-            _ if failover
-                .fault_at_ms
-                .is_some_and(|at_ms| at_ms + failover.won_ms < 0.0) =>
-            {
-                " before the drill".to_owned()
-            }
-            Some(step) => format!(" (step {})", step + 1),
-            None => String::new(),
-        };
-        let mut text = format!("{} replaced {}{step}", failover.promoted, failover.node);
-        if failover.is_false {
-            text += &format!(", although {} had not failed", failover.node);
-        }
-        Topic::Failover.line(0, text + ".")
-    })
+    quiet.map(|failover| lead::replaced(&failover.promoted, &failover.node, !failover.is_false))
+}
+
+/// A repair has a section of its own.
+pub(super) fn problem(Problem { problem, remedy }: &Problem, aftermath: &Aftermath) -> String {
+    if remedy.is_empty() || aftermath.repair.is_some() {
+        format!("{problem}.")
+    } else {
+        format!("{problem}. {remedy}.")
+    }
 }
 
 /// What an operator has to repair.
-fn left(aftermath: &Aftermath, is_open: bool) -> Vec<Line<'_>> {
-    // A repair has a section of its own.
-    let sentence = |Problem { problem, remedy }: &Problem| {
-        if remedy.is_empty() || aftermath.repair.is_some() {
-            format!("{problem}.")
-        } else {
-            format!("{problem}. {remedy}.")
-        }
-    };
+fn left(aftermath: &Aftermath, is_open: bool) -> Vec<Line> {
+    let sentence = |each| problem(each, aftermath);
     let mut problems = aftermath.problems.iter().map(sentence);
     if aftermath.is_down {
         let why = problems
             .next()
             .map_or_else(String::new, |first| format!(" {first}"));
-        let all = [format!("The cluster does not recover by itself.{why}")]
+        let all = [rows::does_not_recover().text + &why]
             .into_iter()
             .chain(problems);
         return all.map(|text| Topic::NotRecovered.line(0, text)).collect();

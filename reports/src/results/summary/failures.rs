@@ -2,17 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use redrill_sim::scenario::{AnyMeasure, Expectation, ExpectedStep, Statistic, StepExpectation};
+use redrill_sim::scenario::{AnyMeasure, Expectation, Statistic, StepExpectation};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::{sort_by, sort_by_key};
 
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
-use crate::history::{Fault, History};
 use crate::results::expectations::{
     EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, range,
 };
-use crate::results::measures::{Measures, Value};
+use crate::results::measures::Value;
 use crate::text::{bound, counted};
 
 /// A problem of one run or of all runs.
@@ -78,12 +77,9 @@ impl Issue<'_> {
             Self::RefusedReplica => {
                 "a master refuses the password of its replica, and will go on doing so".into()
             }
-            Self::Step(step) => format!(
-                "step {} (line {}): {}",
-                step.step + 1,
-                step.line,
-                missed_step(step)
-            ),
+            Self::Step(step, number) => {
+                format!("step {number} (line {}): {}", step.line, missed_step(step))
+            }
             Self::Limit(limit) => match (&limit.why_incomplete, limit.measured) {
                 (Some(why), _) => format!("{}: measured {}; {why}", limit.text, measured(limit)),
                 (None, Some(_)) => format!("{}: measured {}", limit.text, measured(limit)),
@@ -104,59 +100,6 @@ fn missed_step(step: &EvaluatedStep) -> String {
         _ if step.not_replaced.is_empty() => "no promotion belongs to this step".into(),
         _ => format!("nobody took over for {}", step.not_replaced.join(", ")),
     }
-}
-
-/// The outages that no failover ended, without those of steps that have an expectation.
-pub(super) fn unexpected_outages(
-    steps: &[ExpectedStep],
-    history: &History<'_>,
-    measures: &Measures,
-) -> Vec<String> {
-    // No expectation lets such a run pass.
-    let stays_down = measures.aftermath.as_ref().is_some_and(|left| left.is_down);
-    let unexpected = history.notable_outages().filter_map(|outage| {
-        let cause = history.unanswered_cause(outage)?;
-        let fault = if outage.failovers.is_empty() {
-            outage.fault
-        } else {
-            cause.fault.or(outage.fault)
-        };
-        let step = fault.and_then(Fault::step);
-        if steps.iter().any(|expected| Some(expected.step) == step) {
-            return None;
-        }
-        let shard = history.model.name(outage.shard);
-        let lasted = Value::from(outage.length).rough_time();
-        let failover = history.last_failover(outage);
-        let how = if failover.is_some_and(|failover| failover.promotion.at_us < cause.span.to_us) {
-            "also after its failover"
-        } else {
-            "and no failover ended it"
-        };
-        let mut words = format!("shard {shard} was down for {lasted}, {how}");
-        if let Some(step) = step.filter(|_| !stays_down) {
-            // The step may have caused the failover of another shard.
-            let has_failover = history
-                .failovers
-                .iter()
-                .any(|failover| failover.fault.and_then(Fault::step) == Some(step));
-            let is_unreplaced = outage.failovers.is_empty() && outage.is_master_lost();
-            let expect = match (has_failover, is_unreplaced) {
-                (true, true) => "any",
-                (true, false) => "failover",
-                (false, _) => "no-failover",
-            };
-            words += &format!(
-                "; if step {} is meant to show this, add `expect = \"{expect}\"` to it",
-                step + 1
-            );
-            if is_unreplaced && !has_failover && !outage.length.is_lower_bound {
-                words += ", or `expect = \"any\"` to accept a failover too";
-            }
-        }
-        Some(words)
-    });
-    unexpected.collect()
 }
 
 /// The runs that miss a limit by themselves, the worst first. The result over all runs comes before
@@ -215,14 +158,14 @@ pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure
 }
 
 /// Whether a limit is not met, and one run is on the same side of it as all runs together.
-fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> bool {
+pub(super) fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> bool {
     let side = |value: f64| value.total_cmp(&limit.bound);
     limit.outcome != ExpectationOutcome::Met
         && value_in(run, limit).map(side) == limit.measured.map(side)
 }
 
 /// Why a value of this measure is a lower bound.
-fn why_undecided(measure: AnyMeasure) -> &'static str {
+pub(super) fn why_undecided(measure: AnyMeasure) -> &'static str {
     if measure == AnyMeasure::FailoverTime {
         "an outage had no failover during the drill. To accept that, limit write-gap instead"
     } else if [AnyMeasure::WriteGap, AnyMeasure::ReadGap].contains(&measure) {

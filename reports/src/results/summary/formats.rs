@@ -1,14 +1,13 @@
 //! A summary in the formats of CI systems: JUnit and Markdown.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
 
 use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
 use redrill_sim::scenario::{AnyMeasure, Measure};
 use rustc_hash::FxHashMap;
 
 use super::failures::value_in;
-use super::{DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
+use super::{Asker, DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
 use crate::results::expectations::EvaluatedExpectation;
 use crate::text::counted;
 use crate::text::escape::{markdown, markdown_code};
@@ -122,53 +121,47 @@ impl Summary {
                 .allowed_loss()
                 .map_or_else(|| "passed".to_owned(), |loss| format!("passed, but {loss}")),
             DrillOutcome::Inconclusive => "inconclusive",
-            DrillOutcome::ExpectationMissed | DrillOutcome::InvariantBroken => {
-                &format!("**{}**", assessment.headline())
-            }
+            DrillOutcome::ExpectationMissed => "**missed**",
+            DrillOutcome::InvariantBroken => "**broken**",
         };
-        let runs = self.interruption();
-        let runs = runs.unwrap_or_else(|| counted(self.runs.len() as u64, "run"));
-        let (drill, engine) = (markdown(&self.drill), markdown(&self.engine));
-        let mut text = format!("### {drill}: {result}\n\n{runs}, {engine}\n");
-        let mut paragraph = |words: String| {
-            // Writing to a string does not fail.
-            let _ = write!(text, "\n{words}\n");
-        };
-        if let Some(question) = &self.question {
-            paragraph(format!("> {}", markdown(question)));
-        }
-        let answers = assessment
+        let mut paragraphs = vec![format!("### {}: {result}", markdown(&self.drill))];
+        paragraphs.extend(
+            self.question
+                .iter()
+                .map(|question| format!("> {}", markdown(question))),
+        );
+        let mut answer = self.answer(Asker::default()).markdown();
+        let verdict = answer.pop();
+        paragraphs.extend(answer);
+        paragraphs.extend(
+            self.repair()
+                .map(|repair| repair.markdown().trim_end().to_owned()),
+        );
+        paragraphs.extend(verdict);
+        paragraphs.push("<details><summary>Details</summary>".to_owned());
+        paragraphs.extend(self.details_in_markdown());
+        paragraphs.push("</details>\n\n".to_owned());
+        paragraphs.join("\n\n")
+    }
+
+    fn details_in_markdown(&self) -> Vec<String> {
+        let answers = self
+            .assessment()
             .answers()
             .map(|(question, answer)| format!("- {question} {}", markdown(&answer)));
-        paragraph(answers.join("\n"));
-        for line in assessment.account() {
-            paragraph(markdown(&line.text));
-            if let Some(story) = line.story {
-                let events = story
-                    .events
-                    .iter()
-                    .map(|event| format!("- {}: {}", event.time(), markdown(&event.text)));
-                paragraph(events.collect::<Vec<_>>().join("\n"));
-                story
-                    .notes
-                    .iter()
-                    .for_each(|note| paragraph(markdown(note)));
-            }
-        }
-        if let Some(repair) = self.repair() {
-            paragraph(repair.markdown().trim_end().to_owned());
-        }
+        let mut paragraphs = vec![answers.join("\n")];
+        paragraphs.extend(self.explanations.iter().map(|text| markdown(text)));
         let rows: Vec<String> = SHOWN
             .iter()
             .filter_map(|measure| self.row(*measure))
             .collect();
         if !rows.is_empty() {
             let head = "| measure | median | p99 | worst |\n| --- | --- | --- | --- |\n";
-            paragraph(format!("{head}{}", rows.join("\n")));
+            paragraphs.push(format!("{head}{}", rows.join("\n")));
         }
         let invariants = by_result(self.invariants());
         if !invariants.is_empty() {
-            paragraph(format!("Invariants {}.", invariants.join("; ")));
+            paragraphs.push(format!("Invariants {}.", invariants.join("; ")));
         }
         for (seed, failures) in self.failures_by_seed().into_iter().take(MAX_FAILURES) {
             let about = seed.map_or_else(|| "all seeds".to_owned(), |seed| format!("seed {seed}"));
@@ -177,9 +170,9 @@ impl Summary {
                 .first()
                 .map_or("", |failure| failure.repeat.as_str());
             let (words, repeat) = (markdown(&words.join("; ")), markdown_code(repeat));
-            paragraph(format!("- {about}: {words}\n  {repeat}"));
+            paragraphs.push(format!("- {about}: {words}\n  {repeat}"));
         }
-        text
+        paragraphs
     }
 
     fn row(&self, measure: Measure) -> Option<String> {

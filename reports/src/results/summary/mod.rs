@@ -1,6 +1,7 @@
 //! The summary of a drill's runs, which `--format json` prints.
 
 mod account;
+mod answer;
 mod answers;
 mod assessment;
 mod explanations;
@@ -11,7 +12,7 @@ mod invariants;
 mod invocation;
 #[cfg(test)]
 pub(crate) mod tests;
-mod title;
+mod unexpected;
 pub(crate) mod weather_run;
 
 use std::collections::BTreeMap;
@@ -32,13 +33,18 @@ use crate::results::expectations::{
     summarize, values,
 };
 use crate::results::measures::{Measures, Value};
+#[doc(hidden)]
+pub use crate::results::words::{Said, rows::Reader};
 pub use crate::statistics::Quantiles;
+pub(crate) use answer::Events;
+#[doc(hidden)]
+pub use answer::{Answer, Asker, Label};
 pub use assessment::{Assessment, Issue};
 pub use explanations::explanations;
-use failures::unexpected_outages;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
 pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
+use unexpected::unexpected_outages;
 use weather_run::WeatherRun;
 
 /// Version of the format. A change of meaning requires a new version.
@@ -273,11 +279,19 @@ impl RunSummary {
         history: &History<'_>,
         trace_hash: TraceHash,
         findings: &Findings,
-        measures: Measures,
+        mut measures: Measures,
     ) -> Self {
         let trace = history.trace;
-        let unexpected =
-            expected.map(|expected| unexpected_outages(&expected.steps, history, &measures));
+        let unexpected = expected.map_or_else(Vec::new, |expected| {
+            unexpected_outages(&expected.steps, history, &measures)
+        });
+        let unexpected_outages = unexpected
+            .iter()
+            .map(|outage| outage.words(&history.model))
+            .collect();
+        if let Some(facts) = measures.facts_mut() {
+            facts.unexpected = unexpected;
+        }
         let unknowns = findings.unknowns.iter().map(|it| it.words.clone());
         let no_expectations = match expected {
             Some(_) => None,
@@ -311,7 +325,7 @@ impl RunSummary {
             steps_expected: expected.map_or_else(Vec::new, |expected| {
                 evaluate_steps(&expected.steps, &measures)
             }),
-            unexpected_outages: unexpected.unwrap_or_default(),
+            unexpected_outages,
             client_errors: programs.flat_map(|it| it.failures.clone()).collect(),
             error: None,
             measures: Some(measures),

@@ -3,7 +3,8 @@
 use maud::{Markup, html};
 
 use crate::results::lead::Lead;
-use crate::results::summary::{Assessment, DrillOutcome};
+use crate::results::summary::{Answer, Assessment, DrillOutcome, Label};
+use crate::results::words::paragraph;
 
 pub(super) fn lead(lead: &Lead) -> Markup {
     let rows = [
@@ -24,36 +25,61 @@ pub(super) fn headline(verdict: &str, class: &str, title: &str, basis: &Markup) 
     }
 }
 
-pub(super) fn headline_of_runs(assessment: &Assessment<'_>, basis: &Markup) -> Markup {
-    let (class, _, verdict) = super::outcome_words(assessment.outcome());
-    headline(&verdict.to_uppercase(), class, &assessment.title(), basis)
-}
-
-/// `facts` says what was simulated.
-pub(super) fn of_runs(assessment: &Assessment<'_>, facts: &str) -> Markup {
-    section(
-        &long_issue(assessment),
-        &assessment.answers(),
-        &assessment.to_do(),
-        facts,
+pub(super) fn headline_of_runs(answer: &Answer, basis: &Markup) -> Markup {
+    let (class, ..) = super::outcome_words(answer.outcome);
+    let class = if answer.outcome == DrillOutcome::Pass && answer.has_lost_data {
+        "unknown"
+    } else {
+        class
+    };
+    let note = html! { @if answer.outcome != DrillOutcome::Pass { (paragraph(answer.verdict.first().filter(|said| !answer.gist.contains(said)))) " " } (basis) };
+    headline(
+        answer.verdict_word(),
+        class,
+        &paragraph(&answer.gist),
+        &note,
     )
 }
 
+/// `facts` says what was simulated.
+pub(super) fn of_runs(assessment: &Assessment<'_>, answer: &Answer, facts: &str) -> Markup {
+    html! {
+        section.lead aria-label="The results" {
+            (program(answer))
+            dl {
+                (terms(&assessment.answers()))
+                div { dt { "Verdict" } dd { (paragraph(&answer.verdict)) } }
+            }
+            p.note { (facts) }
+        }
+    }
+}
+
 /// Only the three answers, for a page that has little room.
-pub(super) fn answers(assessment: &Assessment<'_>) -> Markup {
-    html! { section.lead aria-label="The results" { (long_issue(assessment)) dl { (terms(&assessment.answers())) } } }
+pub(super) fn answers(assessment: &Assessment<'_>, answer: &Answer) -> Markup {
+    html! { section.lead aria-label="The results" { (program(answer)) dl { (terms(&assessment.answers())) } } }
+}
+
+/// The page has the commands and the paths elsewhere.
+pub(super) fn rows(answer: &Answer) -> Markup {
+    let rows = answer.rows.iter().filter(|row| row.label <= Label::ToDo);
+    html! {
+        @for row in rows {
+            p { b { (row.label.word()) ": " } (paragraph(&row.sentences)) @for line in &row.lines { " " code { (line) } } }
+        }
+    }
 }
 
 fn terms(rows: &[(&str, String)]) -> Markup {
     html! { @for (question, answer) in rows { div { dt { (question) } dd { (answer) } } } }
 }
 
-fn long_issue(assessment: &Assessment<'_>) -> Markup {
+fn program(answer: &Answer) -> Markup {
     html! {
-        @if let Some((issue, output)) = assessment.long_issue() {
-            p.headline.invalid[assessment.outcome() > DrillOutcome::Inconclusive] { (issue) }
-            @if !output.is_empty() {
-                pre.log aria-label="The last output of the program" { (output.join("\n")) }
+        @if let Some(said) = &answer.program {
+            p.headline.invalid[answer.outcome > DrillOutcome::Inconclusive] { (said.text) }
+            @if !answer.output.is_empty() {
+                pre.log aria-label="The last output of the program" { (answer.output.join("\n")) }
             }
         }
     }

@@ -31,10 +31,9 @@ use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Trace;
 
 use crate::drawing::model::Model;
-use crate::experiments::remedies::Harm;
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, all_of_run};
 use crate::results::measures::Measures;
-use crate::results::summary::{Assessment, DrillOutcome, RunSummary};
+use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
 #[doc(hidden)]
 pub use brief::brief_report;
@@ -141,15 +140,16 @@ pub fn report_with(
     let assessment = Assessment::new([&summary], &run.all_expectations());
     let mut data = Data::of(&model, run, None);
     data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);
-    let why = stories::of_run(&assessment, run);
+    let answer = assessment.answer(Asker::default());
+    let why = stories::of_run(&assessment, &answer, run);
     let title = format!("{} (seed {})", model.header.drill, model.header.seed);
     let body = html! {
         a.skip href="#timeline" { "To the timeline" }
         (header::of_run(&model.header.drill, model.header.question.as_deref()))
         main {
-            (lead::headline_of_runs(&assessment, &html! { "This is a simulation of " (model.header.nodes_in_words()) "." }))
-            (opening(&why, std::slice::from_ref(&summary)))
-            (lead::of_runs(&assessment, &timeline::facts(&model)))
+            (lead::headline_of_runs(&answer, &html! { "This is a simulation of " (model.header.nodes_in_words()) "." }))
+            (opening(&why))
+            (lead::of_runs(&assessment, &answer, &timeline::facts(&model)))
             (sections::command(run.command))
             (sections::verdicts(&model, run, &assessment))
             (advice::repair(run.measures.aftermath.as_ref().and_then(|left| left.repair.as_ref())))
@@ -176,13 +176,12 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
                       script-src 'unsafe-inline'; img-src data:; base-uri 'none'; \
                       form-action 'none'";
 
-fn opening(why: &Markup, runs: &[RunSummary]) -> Markup {
+fn opening(why: &Markup) -> Markup {
     html! {
         div.opening.bench {
             div.run { (run_view::picture()) }
             section.side aria-label="Why" tabindex="0" {
                 div #why { (why) }
-                @if Harm::is_any_in(runs) { p.note { "To try remedies, add " code { "--what-helps" } " to " code { "redrill run" } "." } }
             }
         }
     }

@@ -7,7 +7,7 @@ use maud::{Markup, PreEscaped, html};
 use super::data::Data;
 use super::{RunReport, advice, lead, sections};
 use crate::drawing::model::Model;
-use crate::results::summary::{Assessment, RunSummary, Summary};
+use crate::results::summary::{Asker, Assessment, RunSummary, Summary};
 
 /// The hatch patterns: vertical for a paused process, crossed for a crashed one, diagonal for
 /// isolated nodes.
@@ -51,6 +51,7 @@ impl LiveRun {
         let model = Model::new(run.trace, run.findings, run.measures);
         let limits = run.all_expectations();
         let assessment = Assessment::new([summary], &limits);
+        let answer = assessment.answer(Asker::default());
         let basis =
             html! { "Seed " (model.header.seed) " on " (model.header.nodes_in_words()) "." };
         let repair = run
@@ -59,12 +60,12 @@ impl LiveRun {
             .as_ref()
             .filter(|left| !left.problems.is_empty() || left.is_down);
         let repair = repair.map(
-            |left| html! { p { (assessment.to_do()) } (advice::repair(left.repair.as_ref())) },
+            |left| html! { @for each in &left.problems { p { (each.problem) "." @if left.repair.is_none() && !each.remedy.is_empty() { " " (each.remedy) "." } } } (advice::repair(left.repair.as_ref())) },
         );
         Self {
-            headline: lead::headline_of_runs(&assessment, &basis).into_string(),
-            answers: lead::answers(&assessment).into_string(),
-            explanations: super::stories::of_run(&assessment, run).into_string(),
+            headline: lead::headline_of_runs(&answer, &basis).into_string(),
+            answers: lead::answers(&assessment, &answer).into_string(),
+            explanations: super::stories::of_run(&assessment, &answer, run).into_string(),
             repair: repair.map(Markup::into_string),
             legend: sections::legend(&model).into_string(),
             data: Data::of(&model, run, Some(hosts)).json(),
@@ -90,7 +91,7 @@ impl LiveRun {
                 button type="button" data-seed=(seed) { "Open the worst" }
             }
         };
-        lead::headline_of_runs(&summary.assessment(), &basis).into_string()
+        lead::headline_of_runs(&summary.answer(Asker::default()), &basis).into_string()
     }
 
     /// The header with some controls, and the empty frames of the picture, the timeline and the events.

@@ -11,7 +11,9 @@ use super::histogram::histogram;
 use super::sections::{Column, card, table};
 use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_words, page};
 use crate::drawing::model::Model;
-use crate::results::summary::{Assessment, DrillOutcome, Failure, Summary, by_result, measure_key};
+use crate::results::summary::{
+    Asker, Assessment, DrillOutcome, Failure, Summary, by_result, measure_key,
+};
 use crate::text::{counted, grouped};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
@@ -50,13 +52,14 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     });
     let title = format!("{} ({} seeds)", summary.drill, summary.seeds.len());
     let assessment = summary.assessment();
+    let answer = summary.answer(Asker::default());
     let body = html! {
         a.skip href="#distributions" { "To the distributions" }
         (super::header::of_run(&summary.drill, summary.question.as_deref()))
         main {
-            (super::lead::headline_of_runs(&assessment, &basis(report)))
-            @if let Some(run) = report.worst { (opening(&why(summary, run), &summary.runs)) }
-            (super::lead::of_runs(&assessment, &facts(summary)))
+            (super::lead::headline_of_runs(&answer, &basis(report)))
+            @if let Some(run) = report.worst { (opening(&why(summary, run))) }
+            (super::lead::of_runs(&assessment, &answer, &facts(summary)))
             (super::sections::command(report.command))
             (verdicts(summary))
             (super::advice::repair(summary.repair()))
@@ -80,7 +83,11 @@ fn why(summary: &Summary, run: &RunReport<'_>) -> Markup {
         .runs
         .iter()
         .filter(|own| own.seed == run.trace.header.seed);
-    super::stories::of_run(&Assessment::new(own, &[]), run)
+    let assessment = Assessment::new(own, &run.all_expectations());
+    let mut answer = assessment.answer(Asker::default());
+    // The headline is about all seeds.
+    answer.gist.clear();
+    super::stories::of_run(&assessment, &answer, run)
 }
 
 fn facts(summary: &Summary) -> String {

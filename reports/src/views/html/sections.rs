@@ -3,6 +3,7 @@
 use maud::{Markup, PreEscaped, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult};
+use redrill_sim::log::hidden_event::StepNumbers;
 use redrill_sim::scenario::{AnyMeasure, Measure, Per, StepExpectation, Unit};
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
@@ -290,7 +291,7 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Markup {
                 }
                 @for step in run.steps {
                     tr {
-                        td { "step " (step.step + 1) ": " (step_words(step.expected)) }
+                        td { "step " (StepNumbers::in_log(&run.trace.records).of(step.step)) ": " (step_words(step.expected)) }
                         td.number {
                             @match step.failovers {
                                 Some(count) => { (count) }

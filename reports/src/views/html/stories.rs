@@ -2,10 +2,10 @@
 
 use maud::{Markup, html};
 
-use super::RunReport;
-use crate::results::measures::{Story, StoryEvent};
-use crate::results::summary::Assessment;
-use crate::text::rough_time;
+use super::{RunReport, lead};
+use crate::results::measures::Story;
+use crate::results::summary::{Answer, Assessment, Events};
+use crate::results::words::{clock, paragraph};
 
 /// So many more appear only when their outage is clicked.
 const MOST_HIDDEN: usize = 200;
@@ -20,69 +20,53 @@ pub(super) fn key(story: &Story) -> String {
 }
 
 /// The caller's explanations can have more than the assessment, such as the assumptions of a drill.
-pub(super) fn of_run(assessment: &Assessment<'_>, run: &RunReport<'_>) -> Markup {
+pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunReport<'_>) -> Markup {
     let known = assessment.explanations();
     let further = run
         .explanations
         .iter()
         .filter(|text| known.iter().all(|line| line.text != **text));
-    let lines = assessment.full_account();
-    let told: Vec<_> = lines
-        .iter()
-        .filter_map(|line| line.story)
-        .map(key)
-        .collect();
-    let others = run
-        .measures
-        .stories()
-        .iter()
-        .filter(|story| !told.contains(&key(story)));
-    let time = |event: &StoryEvent| html! { button type="button" data-ms=(event.at_ms) { (words(event)) } };
+    let listed: Vec<String> = assessment.stories().into_iter().map(key).collect();
+    let rest = paragraph(
+        answer
+            .lead
+            .iter()
+            .filter(|said| !answer.gist.contains(said)),
+    );
+    let line = |events: &Events| event(events.at_ms, events.done_ms, &paragraph(&events.sentences));
     html! {
         div.explanations {
-            @for line in &lines {
-                @if let Some(story) = line.story {
-                    details.story name="story" data-story=(key(story)) open[key(story) == told[0]] { summary { (line.text) } (events(story, &time)) }
-                } @else {
-                    p { (line.text) }
+            @if !rest.is_empty() { p { (rest) } }
+            @if !answer.events.is_empty() {
+                details.story name="story" data-story="answer" open {
+                    summary { "What happened" }
+                    ol { @for events in &answer.events { (line(events)) } }
                 }
             }
-            @for story in others.take(MOST_HIDDEN) {
-                details.story name="story" data-story=(key(story)) hidden { summary { (story.title) "." } (events(story, &time)) }
+            (lead::rows(answer))
+            @for (index, story) in run.measures.stories().iter().enumerate().take(MOST_HIDDEN) {
+                details.story name="story" data-story=(key(story)) hidden[answer.stories.contains(&index) || !listed.contains(&key(story))] {
+                    summary { (story.title) "." }
+                    ol { @for each in &story.events { (event(each.at_ms, each.at_ms, &each.text)) } }
+                    @for note in &story.notes { p { (note) } }
+                }
             }
             @for text in further { p { (text) } }
-            @if lines.is_empty() {
-                @for failover in &run.measures.failovers {
-                    p { (failover.promoted) " took over from " (failover.node) " within " (rough_time(failover.won_ms)) "." }
-                }
-                p.note { "There is no outage or loss to explain." }
-            }
         }
     }
 }
 
 pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Markup {
+    let lines = assessment.explanations();
     html! {
-        h2 { "What happened" }
-        div.explanations {
-            @for line in assessment.full_account() {
-                @if let Some(story) = line.story {
-                    details.story { summary { (line.text) } (events(story, &|event| html! { div { (words(event)) } })) }
-                } @else {
-                    p { (line.text) }
-                }
-            }
+        @if !lines.is_empty() {
+            h2 { "The worst of each kind" }
+            div.explanations { @for line in lines { p { (line.text) } } }
         }
     }
 }
 
-fn events(story: &Story, each: &dyn Fn(&StoryEvent) -> Markup) -> Markup {
-    html! {
-        ol { @for event in &story.events { li { (each(event)) } } }
-        @for note in &story.notes { p { (note) } }
-    }
-}
-
-fn words(event: &StoryEvent) -> Markup {
-    html! { span.at { (event.time()) } " " span { (event.text) } }
+/// A click shows the cluster at `done_ms`.
+fn event(at_ms: f64, done_ms: f64, text: &str) -> Markup {
+    html! { li { button type="button" data-ms=(done_ms) { span.at { (clock(at_ms)) } " " span { (text) } } } }
 }

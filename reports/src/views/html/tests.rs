@@ -264,10 +264,16 @@ fn a_page_begins_with_one_line_and_the_picture() {
     for page in [made(&kill_master()), made_of_runs(&[3, 4])] {
         let document = Html::parse_document(&page);
         let headline = &texts(&document, "main > .answer:first-child .headline")[0];
-        assert!(headline.contains("max < 3s: measured 3.52 s"), "{headline}");
         assert!(
-            headline.starts_with("MISSED") && headline.len() < 80,
+            headline.starts_with("MISSED")
+                && headline.contains("m2's shard")
+                && headline.len() < 120,
             "{headline}"
+        );
+        let note = &texts(&document, "main > .answer:first-child .note")[0];
+        assert!(
+            note.contains("max < 3s: ") && note.contains("3.52 s"),
+            "{note}"
         );
         assert_eq!(texts(&document, ".answer + .opening + .lead").len(), 1);
     }

@@ -1,11 +1,12 @@
 //! The failovers of one run as a table.
 
 use redrill::reports::measures::{Failover, FailoverHow};
+use redrill::reports::summary::RunSummary;
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
 
 /// One row per failover. Times are relative to the fault that caused it.
-pub(super) fn table(failovers: &[Failover]) -> String {
+pub(super) fn table(run: &RunSummary, failovers: &[Failover]) -> String {
     let mut table = Table::new(&[
         ("", Side::Left),
         ("fault at", Side::Right),
@@ -22,7 +23,7 @@ pub(super) fn table(failovers: &[Failover]) -> String {
             ms.map_or_else(|| "-".to_owned(), |ms| format!("+{}", rough_time(ms)))
         };
         let name = format!("{} to {}", failover.node, failover.promoted);
-        if let Some(note) = failover_note(failover) {
+        if let Some(note) = failover_note(run, failover) {
             let note = wrapped(&format!("  {name}: {note}"), TERMINAL_WIDTH);
             notes.push_str(&note);
             notes.push('\n');
@@ -42,9 +43,9 @@ pub(super) fn table(failovers: &[Failover]) -> String {
 }
 
 /// What is special about a failover; `None` if a real failure caused it.
-fn failover_note(failover: &Failover) -> Option<String> {
+fn failover_note(run: &RunSummary, failover: &Failover) -> Option<String> {
     let cause = match (failover.step, failover.weather) {
-        (Some(step), _) => format!(" (step {})", step + 1),
+        (Some(step), _) => format!(" (step {})", run.number_of_step(step)),
         (None, Some(weather)) => format!(" ({})", weather.words()),
         (None, None) => String::new(),
     };

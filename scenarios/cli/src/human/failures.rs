@@ -21,11 +21,7 @@ impl Page {
             }
             return self.line(&format!("  reproduce it with: {}", worst.repeat));
         }
-        let mut shown = if self.view.details {
-            summary.failed_seeds()
-        } else {
-            summary.distinct_failed_seeds()
-        };
+        let mut shown = summary.failed_seeds();
         shown.truncate(MOST_SEEDS);
         let mut others = Vec::new();
         for (seed, failures) in by_seed {

@@ -1,7 +1,4 @@
-//! Formats the results of a drill as text for the terminal.
-//!
-//! Without `--details`, we leave out most measures, what went well, and seeds that fail like an earlier one. What we know
-//! about lost data is always printed.
+//! Formats the results of a drill as text for the terminal: the answer, with `--details` all measures, and the verdict.
 
 mod failovers;
 mod failures;
@@ -15,27 +12,17 @@ use redrill::reports::diagnostics::View;
 use redrill::reports::expectations::ExpectationOutcome;
 use redrill::reports::measures::Measures;
 use redrill::reports::summary::{
-    DrillOutcome, RunSummary, Summary, by_result, measure_key, measured,
+    Asker, Label, RunSummary, Summary, by_result, measure_key, measured,
 };
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, labelled, time, world, wrapped};
-use redrill::sim::checkers::{LossCause, RuleResult, Verdict};
+use redrill::sim::checkers::{LossCause, Verdict};
 use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
 use redrill::sim::scenario::{AnyMeasure, Measure, Statistic, Unit};
 use redrill::sim::trace::Evidence;
 
 use crate::output::{Styled, ViewArguments};
 
-/// Without `--details`, later failovers are only counted.
-const MOST_FAILOVERS: usize = 4;
-
-/// What the three answers do not tell.
-const MAIN_MEASURES: [AnyMeasure; 3] = [
-    AnyMeasure::FailoverTime,
-    AnyMeasure::WriteGap,
-    AnyMeasure::FailedOperations,
-];
-const MAIN_STATISTICS: [Statistic; 4] = [Min, Median, Percentile(95.0), Max];
 const ALL_STATISTICS: [Statistic; 6] = [
     Min,
     Percentile(5.0),
@@ -47,32 +34,62 @@ const ALL_STATISTICS: [Statistic; 6] = [
 
 const QUESTION_WIDTH: usize = 20;
 
-pub(crate) fn print(results: &Summary, folder: Option<&Path>, arguments: ViewArguments) {
+/// What a command knows beside the summary.
+#[derive(Default)]
+pub(crate) struct Context<'a> {
+    pub(crate) asker: Asker<'a>,
+    /// That of the report.
+    pub(crate) folder: Option<&'a Path>,
+    /// The command that opens the worst run.
+    pub(crate) lab: Option<String>,
+    /// Further sections, which come before the verdict.
+    pub(crate) sections: String,
+}
+
+pub(crate) fn print(results: &Summary, context: &Context<'_>, arguments: ViewArguments) {
     let view = |color| View {
         details: arguments.details,
         color,
     };
-    Styled::new(|style| summary(results, folder, view(style.color))).print();
+    Styled::new(|style| summary(results, context, view(style.color))).print();
 }
 
-/// The summary of a drill, followed by the path of the full report.
-pub(crate) fn summary(summary: &Summary, folder: Option<&Path>, view: View) -> String {
+pub(crate) fn summary(summary: &Summary, context: &Context<'_>, view: View) -> String {
+    let mut answer = summary.answer(context.asker);
+    if let Some(command) = context.lab.as_ref().filter(|_| view.details) {
+        answer.add_line(Label::Lab, command.clone());
+    }
+    let report = context
+        .folder
+        .map(|folder| folder.join("report.html").display().to_string());
+    match (report, view.details) {
+        (Some(report), true) => answer.add_line(Label::Report, report),
+        (Some(report), false) => {
+            answer.add_line(Label::Report, format!("{report}, or add --details"))
+        }
+        (None, false) => answer.add_line(
+            Label::More,
+            "Add --details, or --out DIR for a report.".to_owned(),
+        ),
+        (None, true) => {}
+    }
     let mut page = Page {
         text: String::new(),
         view,
     };
     page.head(summary);
-    page.verdict_counts(summary);
-    page.repair(summary, folder);
-    match &summary.runs[..] {
-        [run] => page.one_run(summary, run),
-        _ => page.many_runs(summary),
+    page.text += answer.text().trim_end();
+    page.text.push('\n');
+    page.repair(summary, context.folder);
+    if view.details {
+        page.details(summary);
     }
-    page.invariants(summary);
-    page.expectations(summary);
-    page.failures(summary);
-    page.end(summary, folder);
-    page.text
+    format!(
+        "{}{}\n{}",
+        page.text,
+        context.sections,
+        answer.verdict_text(view.color)
+    )
 }
 
 struct Page {
@@ -93,66 +110,60 @@ impl Page {
 
     fn head(&mut self, summary: &Summary) {
         let name = self.paint(BOLD, &summary.drill);
-        self.line(&name);
-        if let Some(question) = &summary.question {
-            self.line(&wrapped(question, TERMINAL_WIDTH));
-        }
-        let seeds = match summary.seeds[..] {
-            [seed] => format!("seed {seed}"),
-            [first, .., last] => format!("seeds {first} to {last}"),
-            [] => "no seeds".to_owned(),
-        };
-        let facts = format!("{}, {}, {seeds}", summary.engine, world(&summary.world));
-        self.line(&(wrapped(&facts, TERMINAL_WIDTH) + "\n"));
+        let head = summary
+            .question
+            .as_ref()
+            .map_or(name.clone(), |question| format!("{name}: {question}"));
+        self.line(&(wrapped(&head, TERMINAL_WIDTH) + "\n"));
+    }
+
+    fn details(&mut self, summary: &Summary) {
+        self.title("Details");
         let assessment = summary.assessment();
-        let words = assessment.headline();
-        let (name, color) = match summary.outcome {
-            DrillOutcome::Pass => ("PASS", GREEN),
-            DrillOutcome::Inconclusive => ("INCONCLUSIVE", YELLOW),
-            DrillOutcome::ExpectationMissed => ("MISSED", RED),
-            DrillOutcome::InvariantBroken => ("BROKEN", RED),
-        };
-        let name = self.paint(color, name);
-        let headline = match (summary.interruption(), summary.outcome) {
-            (None, _) => words,
-            (Some(why), DrillOutcome::Inconclusive) => why,
-            (Some(why), _) => format!("{words}; {why}"),
-        };
-        self.line(&wrapped(&format!("{name}  {headline}"), TERMINAL_WIDTH));
+        self.line(&wrapped(
+            &format!("  {}, {}", summary.engine, world(&summary.world)),
+            TERMINAL_WIDTH,
+        ));
         for (question, answer) in assessment.answers() {
             self.text += &labelled(&format!("  {question:QUESTION_WIDTH$}"), &answer);
         }
-        let account = if self.view.details {
-            assessment.full_account()
-        } else {
-            assessment.account()
-        };
-        self.text.extend(account.iter().map(ToString::to_string));
+        self.verdict_counts(summary);
+        for explanation in &summary.explanations {
+            self.line(&wrapped(&format!("  {explanation}"), TERMINAL_WIDTH));
+        }
+        let stories = assessment.stories();
+        if stories.len() > 1 {
+            self.title("Stories");
+            self.text.extend(stories.iter().map(ToString::to_string));
+        }
+        match &summary.runs[..] {
+            [run] => self.one_run(summary, run),
+            _ => self.many_runs(summary),
+        }
+        self.invariants(summary);
+        self.expectations(summary);
+        self.failures(summary);
+        self.hash(summary);
     }
 
     fn one_run(&mut self, summary: &Summary, run: &RunSummary) {
         let Some(measures) = &run.measures else {
             return;
         };
-        if self.view.details || !measures.failovers.is_empty() {
-            self.failovers(measures);
-        }
+        self.failovers(run, measures);
         self.title("Clients");
         self.clients(summary, measures);
     }
 
-    fn failovers(&mut self, measures: &Measures) {
+    fn failovers(&mut self, run: &RunSummary, measures: &Measures) {
         self.title("Failovers");
         let all = &measures.failovers;
         if all.is_empty() {
             // The log of an incident has no evidence of roles.
             let is_unknown = measures.lower_bounds.contains_key(&Measure::Failovers);
             self.line(if is_unknown { "  unknown" } else { "  none" });
-        } else if self.view.details || all.len() <= MOST_FAILOVERS + 1 {
-            self.text += &failovers::table(all);
         } else {
-            self.text += &failovers::table(&all[..MOST_FAILOVERS]);
-            self.line(&format!("  and {} more", all.len() - MOST_FAILOVERS));
+            self.text += &failovers::table(run, all);
         }
     }
 
@@ -245,15 +256,9 @@ impl Page {
     }
 
     fn many_runs(&mut self, summary: &Summary) {
-        if self.view.details {
-            self.measurements(summary, AnyMeasure::ALL, &ALL_STATISTICS);
-        } else if summary.failures.is_empty() && summary.repair().is_none() {
-            self.measurements(summary, &MAIN_MEASURES, &MAIN_STATISTICS);
-        }
-        if self.view.details || may_lack_keys(summary) {
-            self.title("Lost writes");
-            self.losses(summary);
-        }
+        self.measurements(summary, AnyMeasure::ALL, &ALL_STATISTICS);
+        self.title("Lost writes");
+        self.losses(summary);
     }
 
     fn verdict_counts(&mut self, summary: &Summary) {
@@ -262,9 +267,9 @@ impl Page {
             runs.count() as u64
         };
         let (invalid, unknown) = (count(Verdict::Invalid), count(Verdict::Unknown));
-        if summary.runs.len() != 1 && (self.view.details || invalid + unknown > 0) {
+        if summary.runs.len() != 1 {
             self.line(&format!(
-                "{} runs: {} broke an invariant, {} could not be judged",
+                "  {} runs: {} broke an invariant, {} could not be judged",
                 grouped(summary.runs.len() as u64),
                 grouped(invalid),
                 grouped(unknown)
@@ -299,11 +304,7 @@ impl Page {
     }
 
     fn invariants(&mut self, summary: &Summary) {
-        let mut results = summary.invariants();
-        if !self.view.details {
-            results.retain(|_, result| !matches!(result, RuleResult::Held | RuleResult::NotTested));
-        }
-        let lines = by_result(results);
+        let lines = by_result(summary.invariants());
         if lines.is_empty() {
             return;
         }
@@ -320,10 +321,7 @@ impl Page {
     }
 
     fn expectations(&mut self, summary: &Summary) {
-        let mut expectations = summary.all_expectations();
-        if !self.view.details && !summary.failures.is_empty() {
-            expectations.retain(|limit| limit.outcome != ExpectationOutcome::Met);
-        }
+        let expectations = summary.all_expectations();
         if expectations.is_empty() {
             return;
         }
@@ -349,7 +347,7 @@ impl Page {
         self.text.push_str(&table);
     }
 
-    fn end(&mut self, summary: &Summary, folder: Option<&Path>) {
+    fn hash(&mut self, summary: &Summary) {
         self.text.push('\n');
         let events: usize = summary.runs.iter().map(|run| run.events).sum();
         let events = grouped(events as u64);
@@ -363,12 +361,6 @@ impl Page {
                 self.line(&format!("traces  {hash} ({count} runs, {events} events)"));
             }
         }
-        if let Some(folder) = folder {
-            self.line(&format!("report  {}", folder.join("report.html").display()));
-        }
-        if !self.view.details {
-            self.line("more    --details");
-        }
     }
 
     fn paint(&self, code: &str, text: &str) -> String {
@@ -380,15 +372,6 @@ const BOLD: &str = "1";
 const GREEN: &str = "1;32";
 const YELLOW: &str = "1;33";
 const RED: &str = "1;31";
-
-/// Whether writes were lost or could not be checked, or keys were evicted.
-fn may_lack_keys(summary: &Summary) -> bool {
-    let lost = summary.lost_writes();
-    let mut runs = summary.measures().into_iter();
-    lost.value > 0.0
-        || lost.at_least
-        || runs.any(|run| run.has_evicted || run.evicted_keys.is_some())
-}
 
 /// One hash over the trace hashes of all runs, to compare two results at a glance.
 fn hash_of_all(runs: &[RunSummary]) -> String {

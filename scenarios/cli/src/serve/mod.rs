@@ -182,7 +182,13 @@ fn run_and_report(
             details: true,
             color: style.color,
         };
-        human::summary(&summary, folder, view).trim_end().to_owned()
+        let context = human::Context {
+            folder,
+            ..human::Context::default()
+        };
+        human::summary(&summary, &context, view)
+            .trim_end()
+            .to_owned()
     });
     if let Some(folder) = folder {
         errors.extend(files::write_summary(&summary, folder).err());

@@ -191,7 +191,7 @@ const LUCKY = `duration = "12s"\nconfig.cluster-node-timeout = 2000\nstep = [{ a
 inLab("the headline covers all seeds, and opens the worst", { drill: LUCKY }, async (lab) => {
   const headline = lab.page.locator("#headline .answer");
   await headline.getByText(/covers 20 seeds; [1-9]\d? failed, and writes were lost in \d+/).waitFor();
-  assert.doesNotMatch(await headline.textContent(), /PASS|no write was lost/);
+  assert.doesNotMatch(await headline.textContent(), /PASS|Nothing was lost/);
   await headline.getByRole("button", { name: "Open the worst" }).click();
   await headline.getByText(/Below is seed [1-9]/).waitFor();
 });
@@ -240,7 +240,7 @@ inLab(`random edits keep the comments, and give what redrill run gives (LAB_SEED
     assert.deepEqual(saved.match(/#.*/g), KILL.match(/#.*/g));
     const json = JSON.parse(lab.folder.redrill("run", "drill.toml", "--seed", "0", "--format", "json"));
     assert.equal(await lab.traceHash(), json.runs[0].trace_hash, saved);
-    const printed = lab.folder.redrill("run", "drill.toml", "--seed", "0").replace(/\s+/g, " ");
+    const printed = lab.folder.redrill("run", "drill.toml", "--seed", "0", "--details").replace(/\s+/g, " ");
     const [elections, slots, writes] = await lab.answers();
     const answers = `Elections correct? ${elections} All slots served? ${slots} Writes lost? ${writes}`;
     assert.ok(printed.includes(answers.replace(/\s+/g, " ")), `${answers}\n${printed}`);

@@ -47,7 +47,7 @@ inLab("a cut is a wall, an outline or a mark", drill(), async (lab) => {
 });
 
 inLab("an outage opens its story, and Next steps through that", drill('at = "1s", stall = "m2", for = "1500ms"', 'at = "5s", crash = "m1"'), async (lab) => {
-  for (const [title, words] of [["shard m2: master is paused", /m2 stalls/], ["shard m1: master is down", /m1 is killed/]]) {
+  for (const [title, words] of [["shard m2: master is paused", /m2 sleeps/], ["shard m1: master is down", /m1 is killed/]]) {
     await lab.tab("Drill");
     await lab.button(title.split(": ")[1]).or(lab.button(title)).click();
     assert.match(await lab.page.locator(".story[open]").innerText(), words);
@@ -85,7 +85,7 @@ inLab("Try applies a remedy beside the pinned original", SPLIT, async (lab) => {
 });
 
 inLab("a failed run prints the command for its seed, and Share saves the moment", { ...SPLIT, words: ["--seed", "33", "--set", "expect.failovers=max == 0"] }, async (lab, browser) => {
-  const printed = lab.folder.redrill("run", "drill.toml", "--seed", "33", "--set", "expect.failovers=max == 0");
+  const printed = lab.folder.redrill("run", "drill.toml", "--seed", "33", "--set", "expect.failovers=max == 0", "--details");
   assert.ok(printed.includes("redrill lab drill.toml --seed 33 --set 'expect.failovers=max == 0'") && printed.includes(await lab.traceHash()), printed);
   const card = await cardAt(lab, 3.25, "m1");
   const [download] = await Promise.all([lab.page.waitForEvent("download"), lab.press("Share")]);

@@ -35,7 +35,7 @@ fn run(drill: &str, options: &[&str]) -> String {
     std::fs::write(folder.path().join("drill.toml"), drill).unwrap();
     let done = redrill(
         folder.path(),
-        &[&["run", "drill.toml", "--seeds", "1"], options].concat(),
+        &[&["run", "drill.toml", "--seeds", "1", "--details"], options].concat(),
     );
     assert!([0, 102].contains(&done.code), "{}", done.err);
     flat(&done.out)

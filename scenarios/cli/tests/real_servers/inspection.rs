@@ -153,8 +153,7 @@ fn a_server_that_cannot_start_from_its_own_files_fails_only_with_an_exam() {
     let options = [&SHORT[..], &["--load-module", &module]].concat();
     drill.ends_with(0, &options);
     let printed = drill.ends_with(102, &[&options[..], &["--set", "exam=true"]].concat());
-    let wanted =
-        "state-file broke: m1 does not save its data and start from its files: exit code 1";
+    let wanted = "The check state-file failed: m1 does not save its data and start from its files: exit code 1";
     assert!(printed.contains(wanted), "{printed}");
     assert!(drill.read("o/logs/m1.log").contains("server aborting"));
 }

@@ -187,11 +187,11 @@ fn lost_writes_are_unknown_only_if_a_server_has_evicted_a_key() {
     };
     let (small, large) = (cache("4mb"), cache("1gb"));
     assert!(
-        small.contains("lost: unknown servers evicted keys"),
+        small.contains("Whether writes were lost is unknown: servers evicted keys"),
         "{small}"
     );
     assert!(
-        large.contains("lost: 0") && !large.contains("evicted"),
+        large.contains("Nothing was lost") && !large.contains("evicted"),
         "{large}"
     );
 }
@@ -262,6 +262,11 @@ fn a_snapshot_with_a_part_of_an_import_explains_the_loss_of_the_rest() {
         return;
     };
     let done = Drill::new(SNAPSHOT_DURING_IMPORT).run(&server, &[]);
-    assert!(done.out.contains("yes: 10 acknowledged"), "{}", done.out);
+    assert!(
+        done.out
+            .contains("10 writes were acknowledged and then lost"),
+        "{}",
+        done.out
+    );
     assert_eq!(done.code, 0, "{}", done.out);
 }

@@ -125,11 +125,12 @@ fn keys_that_expire_hide_a_loss_only_if_they_are_gone_before_the_failover() {
     let [late, early] =
         ["1h", "50ms"].map(|ttl| drill.ends_with(0, &["--set", &format!("workload.ttl={ttl}")]));
     assert!(
-        late.contains("Writes lost? yes: 9 acknowledged") && !late.contains("keys that expire"),
+        late.contains("9 writes were acknowledged and then lost")
+            && !late.contains("keys that expire"),
         "{late}"
     );
     assert!(
-        early.contains("Writes lost? unknown: keys that expire"),
+        early.contains("Whether writes were lost is unknown: keys that expire"),
         "{early}"
     );
 }
@@ -270,8 +271,9 @@ while True:
     time.sleep(0.1)",
     );
     let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
-    let sentence = "No operation of program on the slots of m3 succeeded for 8.";
+    let sentence = "No command of program for m3's shard succeeded for 8.";
     assert!(printed.contains(sentence), "{printed}");
+    assert!(!printed.contains("a normal failover"), "{printed}");
 }
 
 #[test]
@@ -285,7 +287,7 @@ fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
     time.sleep(wait)",
     );
     let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
-    assert!(!printed.contains("No operation"), "{printed}");
+    assert!(!printed.contains("No command of"), "{printed}");
 }
 
 #[test]
@@ -300,7 +302,7 @@ while time.sleep(0.05) is None:
     except Exception: os._exit(7)",
     );
     let printed = drill.ends_with(100, &["--set", "duration=11s", "--client", &command]);
-    let first = "Writes lost? no The client program failed: it exited with code 7. Shard";
+    let first = "The client program failed: it exited with code 7. Commands for";
     assert!(
         printed.contains(first) && !printed.contains("No operation"),
         "{printed}"
@@ -419,7 +421,9 @@ link.shutdown(socket.SHUT_WR)
 while link.recv(99): pass
 link.close()
 time.sleep(999)";
-    assert!(!drill.with_program(0, "run", program).contains("failed"));
+    let printed = drill.with_program(0, "run", program);
+    assert!(printed.contains("No command failed"), "{printed}");
+    assert_eq!(printed.matches("failed").count(), 1, "{printed}");
 }
 
 #[test]

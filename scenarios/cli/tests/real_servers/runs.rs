@@ -54,7 +54,7 @@ fn writes_that_a_cut_off_master_took_are_lost_with_their_cause() {
     );
     let printed = drill.ends_with(0, &[]);
     assert!(
-        printed.contains("m1 could not replicate to r1, which was elected"),
+        printed.contains("m1 keeps answering OK, but these writes do not reach r1"),
         "{printed}"
     );
 }
@@ -69,7 +69,7 @@ fn a_power_loss_takes_the_writes_that_were_not_synced() {
         );
         Drill::new(&(config + steps))
             .ends_with(0, &[])
-            .contains("came back without its last writes")
+            .contains("these writes were not on disk yet")
     };
     assert_eq!([lost("no"), lost("always")], [true, false]);
 }
@@ -88,7 +88,7 @@ fn keys_that_moved_at_once_are_lost_with_the_data_of_their_new_master() {
             "save = ''\n[[step]]\nat = '2s'\nrun = 'CLUSTER {line}'\non = '{on}'\n\
              [[step]]\nat = '4s'\ncrash = 'm2'\nrestart-after = '100ms'\n"
         ));
-        let done = drill.run(&server, &[]);
+        let done = drill.run(&server, &["--details"]);
         assert!(
             done.out.contains(" not-persisted: ") && !done.out.contains("BROKEN"),
             "{}{}",

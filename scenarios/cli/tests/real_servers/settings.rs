@@ -39,7 +39,11 @@ fn clients_have_the_rights_of_the_first_user_and_no_file_has_its_password() {
         assert!(!drill.read(file).contains("S3cret"), "{file}");
     }
     let readers = Drill::new(&USERS.replace("+@write", "")).run("redis-server", &[]);
-    assert!(readers.out.contains(" 0 of "), "{}", readers.out);
+    assert!(
+        readers.out.contains("could not write to"),
+        "{}",
+        readers.out
+    );
 }
 
 #[test]
@@ -75,7 +79,7 @@ fn renamed_commands_work_and_disabled_ones_fail() {
     let drill = Drill::new(&format!("{names}\n{}{KILL}", command("m2", "FLUSHALL")));
     let printed = drill.ends_with(0, &[]);
     assert!(
-        printed.contains("r1 took over") && printed.contains("writes lost: 0"),
+        printed.contains("r1 took over") && printed.contains("Nothing was lost"),
         "{printed}"
     );
     let events = drill.read("o/events.ndjson");

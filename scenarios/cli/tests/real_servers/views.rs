@@ -23,6 +23,6 @@ fn a_server_whose_commands_disagree_about_slots_breaks_slot_coverage() {
     let drill = Drill::new("[cluster]\nmasters = 1\nreplicas-per-master = 0\n");
     let module = drill.compile("module.so", "-shared", EMPTY_SLOTS);
     let printed = drill.ends_with(102, &["--load-module", &module]);
-    let wanted = "slot-ownership broke: m1 contradicts itself: CLUSTER NODES gives m1 slots 0-16383, but CLUSTER SLOTS gives it no slots";
+    let wanted = "The check slot-ownership failed: m1 contradicts itself: CLUSTER NODES gives m1 slots 0-16383, but CLUSTER SLOTS gives it no slots";
     assert!(printed.contains(wanted), "{printed}");
 }

@@ -169,7 +169,8 @@ fn a_former_master_is_saved_with_a_command_unless_it_is_gone() {
     let whole = with_former_master(&list(&[]));
     let with_gap = whole.replace("10923-16383", "10923-16000");
     let with_gap = format!("{with_gap}cluster_state:fail\ncluster_slots_assigned:16001\n");
-    let cases: [(_, fn(&RealCluster) -> String); 2] = [(whole, of_trouble), (with_gap, way)];
+    type Steps = fn(&RealCluster) -> String;
+    let cases: [(_, Steps); 2] = [(whole, of_trouble), (with_gap, way)];
     for (text, steps) in cases {
         let gone = steps(&told(cluster(&text), &[], &[&id(4)]));
         assert!(!gone.contains("Copy the files"), "{gone}");

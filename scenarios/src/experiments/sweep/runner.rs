@@ -217,7 +217,7 @@ impl Sweep {
         let all = summary.and_then(|mut summary| {
             // They would be most of the journal.
             if let Some(measures) = &mut summary.measures {
-                *measures.stories_mut() = Vec::new();
+                measures.forget_stories();
             }
             if wanted.with_weather {
                 summary.weather_runs = planned.risks.run(&planned.scenario, seed, self.world)?;

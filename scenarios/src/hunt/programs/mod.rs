@@ -234,7 +234,7 @@ fn doubt_of_survival(run: &RunSummary) -> Option<String> {
         // A hunt causes outages on purpose, and expects nothing of them.
         Issue::RefusedReplica
         | Issue::UnexpectedOutage(_)
-        | Issue::Step(_)
+        | Issue::Step(..)
         | Issue::Limit(_)
         | Issue::Interrupted => None,
     })

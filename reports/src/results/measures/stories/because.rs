@@ -59,7 +59,7 @@ impl Because {
             Obstacle::Forgotten(_) => Self::Forgotten,
             Obstacle::SlowVoters(..) => Self::NodeTimeout,
             Obstacle::Displaced => Self::NewNodeId,
-            Obstacle::NeverMarked => return Vec::new(),
+            Obstacle::NeverMarked | Obstacle::Busy => return Vec::new(),
             Obstacle::NotMarked | Obstacle::NotAsked => Self::TooEarly,
             Obstacle::Replicas(replicas) => {
                 return replicas
@@ -72,9 +72,9 @@ impl Because {
 
     const fn of_replica(unfit: &Unfit) -> Self {
         match unfit {
-            Unfit::Absent { .. } => Self::ReplicaAbsent,
+            Unfit::Absent => Self::ReplicaAbsent,
             Unfit::NoFailover => Self::NoFailover,
-            Unfit::Loading { .. } => Self::Loading,
+            Unfit::Loading => Self::Loading,
             Unfit::NotSynced | Unfit::NeverConnected(_) | Unfit::OldData { .. } => {
                 Self::ValidityFactor
             }

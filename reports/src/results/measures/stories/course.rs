@@ -15,8 +15,8 @@ pub(crate) struct Course<'a> {
     pub(super) ending: Ending,
     /// The replica that took over, or the node that got the slots.
     pub(super) successor: Option<NodeNumber>,
-    /// From the start of the outage until the master was replaced, or the part of the outage in which it was away.
-    pub(super) away_us: u64,
+    /// Whether a command has caused the failover.
+    pub(super) is_by_command: bool,
     pub(super) obstacle: Option<Obstacle>,
     /// The causes that the fault and the ending do not tell.
     pub(super) further: Vec<Stretch>,
@@ -26,7 +26,6 @@ pub(crate) struct Course<'a> {
 pub(super) enum Ending {
     TakenOver,
     TakenOverLate,
-    ForcedLate,
     TakenOverAfterReturn,
     Moved,
     /// The master was back within the node-timeout.
@@ -70,7 +69,9 @@ impl<'a> Course<'a> {
                     .count_of_shard(outage.shard, outage.span.from_us),
             ending: Ending::Stayed,
             successor: None,
-            away_us: 0,
+            is_by_command: history
+                .last_failover(outage)
+                .is_some_and(|failover| failover.promotion.how != FailoverKind::Automatic),
             obstacle: None,
             further: further.copied().collect(),
         };
@@ -104,19 +105,11 @@ impl<'a> Course<'a> {
             && back_us < history.times.healed_us();
         let until_us = if is_back { back_us } else { end_us };
         let absent_us = until_us.saturating_sub(absence.span.from_us);
-        self.away_us = until_us.saturating_sub(outage.span.from_us);
-        if is_back {
-            self.away_us = self.away_us.min(absent_us);
-        }
         match failover {
             Some(_) if is_back => Ending::TakenOverAfterReturn,
             Some(failover) if absent_us > 2 * timeout_us + 2 * NOTABLE_US => {
                 self.obstacle = history.delay(absence, failover);
-                if failover.promotion.how == FailoverKind::Automatic {
-                    Ending::TakenOverLate
-                } else {
-                    Ending::ForcedLate
-                }
+                Ending::TakenOverLate
             }
             Some(_) => Ending::TakenOver,
             None if moved.is_some() => Ending::Moved,
@@ -132,12 +125,24 @@ impl<'a> Course<'a> {
         }
     }
 
+    /// When the master was replaced or back, or else the end of the outage.
+    pub(super) fn ending_us(&self, history: &History<'_>) -> u64 {
+        match (history.last_failover(self.outage), &self.outage.absence) {
+            (Some(failover), _) => failover.promotion.at_us,
+            (None, Some(absence)) if matches!(self.ending, Ending::Back | Ending::BackSoon) => {
+                absence.span.to_us
+            }
+            (None, _) => self.outage.measured().to_us,
+        }
+    }
+
     /// Whether the same sentences can tell both.
     pub(super) fn is_like(&self, other: &Self) -> bool {
         let kind = |course: &Self| {
             let causes: Vec<State> = course.further.iter().map(|stretch| stretch.state).collect();
             let end = (
                 course.ending,
+                course.is_by_command,
                 course.outage.length.is_lower_bound,
                 course.is_permanent,
             );

@@ -39,6 +39,13 @@ impl Group<'_> {
             self.withheld_votes()
                 .filter_map(|voter| self.history.link_fault(voter, outage.measured())),
         );
+        if let Some(Obstacle::Forgotten(nodes)) = &self.first.obstacle {
+            let ending_us = self.first.ending_us(self.history);
+            all.extend(nodes.first().and_then(|node| {
+                self.history
+                    .command_that_forgot(*node, outage.main.node, ending_us)
+            }));
+        }
         let mut seen = FxHashSet::default();
         all.retain(|fault| seen.insert(fault.record));
         all.truncate(MOST_FAULTS);
@@ -81,7 +88,7 @@ impl Group<'_> {
         faults
     }
 
-    fn longest_absence(&self, node: NodeNumber, span: Span) -> Option<&Absence> {
+    pub(super) fn longest_absence(&self, node: NodeNumber, span: Span) -> Option<&Absence> {
         let absences = self.history.nodes.absences_during(node, span).iter();
         absences
             .filter(|absence| absence.span.overlaps(span))
@@ -96,7 +103,9 @@ impl Group<'_> {
             .absence
             .as_ref()
             .filter(|_| self.first.ending != Ending::BackSoon)?;
-        let waiting = absence.span.until(self.ending_us().saturating_sub(1));
+        let waiting = absence
+            .span
+            .until(self.first.ending_us(self.history).saturating_sub(1));
         let longest = self.history.elections.longest_without_quorum(waiting);
         longest.filter(|(span, _)| {
             span.length_us() >= NOTABLE_US
@@ -151,6 +160,7 @@ impl Group<'_> {
                 | Obstacle::NoReplica
                 | Obstacle::Displaced
                 | Obstacle::NeverMarked
+                | Obstacle::Busy
                 | Obstacle::NotMarked
                 | Obstacle::NotAsked,
             )

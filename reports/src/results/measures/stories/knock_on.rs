@@ -1,110 +1,159 @@
-//! Tells what healthy shards suffered because of an outage.
+//! What healthy shards suffered because of an outage, and the moment at which the last shard served again.
 
-use litemap::LiteMap;
-use redrill_sim::trace::NodeNumber;
+use redrill_node::{Fact, FailCleared};
+use redrill_sim::succession::LONGEST_REJOIN_US;
+use redrill_sim::trace::Event;
 
-use super::{Group, up_to};
-use crate::history::{Cause, Length, NOTABLE_US, Outage, State, Stretch};
-use crate::results::measures::Value;
+use super::{Because, Group, Log, Moment, StoryEventKind as Kind};
+use crate::history::{Cause, NOTABLE_US, Outage, Span, State};
+use crate::results::facts::{ClusterFact, MasterFact, StoryFact};
 
-const CAUSES: [(Cause, &str); 2] = [
-    (Cause::NoCoverage, "cluster-require-full-coverage is yes"),
-    (Cause::NoQuorum, "the masters had lost their quorum"),
-];
-
-pub(super) struct KnockOn {
-    /// That of the first shard.
-    pub(super) first: Stretch,
-    /// When its outage began.
-    pub(super) from_us: u64,
-    pub(super) words: String,
-}
-
-/// The longest time of each shard.
-#[derive(Default)]
-struct Refusals(LiteMap<NodeNumber, Length>);
-
-impl Refusals {
-    fn add(&mut self, shard: NodeNumber, length: Length) {
-        let longest = self.0.entry(shard).or_insert(length);
-        *longest = longest.max(length);
-    }
-
-    /// Words that are true for each shard.
-    fn time(&self) -> String {
-        let times_us = self.0.values().map(|length| length.us);
-        let open = self.0.values().find(|length| length.is_lower_bound);
-        match open.zip(times_us.clone().min()) {
-            Some((open, us)) => Value::from(Length { us, ..*open }).rough_time(),
-            None => up_to(times_us),
-        }
+impl Outage {
+    /// Whether the story of this one tells all of another. An outage that never ends needs its own.
+    pub(super) fn covers(&self, other: &Self) -> bool {
+        let span = self.measured();
+        !self.is_knock_on()
+            && other.is_knock_on()
+            && (span.from_us..span.to_us).contains(&other.span.from_us)
+            && (self.length.is_lower_bound || other.next.is_some())
     }
 }
 
-impl Group<'_> {
-    /// What other shards suffered in the outages that began during these.
-    pub(super) fn knock_ons(&self) -> Vec<KnockOn> {
-        if self.first.outage.is_knock_on() {
-            return Vec::new();
-        }
+impl<'a> Group<'a> {
+    pub(super) fn knock_ons(&self) -> Vec<&'a Outage> {
         let span = self.first.outage.measured();
         let all = &self.history.outages;
         let [first, end] = [span.from_us, span.to_us]
             .map(|at_us| all.partition_point(|other| other.span.from_us < at_us));
-        let each = CAUSES.into_iter().filter_map(|(cause, why)| {
-            let stopped: Vec<&Outage> = all[first..end]
-                .iter()
-                .filter(|other| other.is_knock_on() && other.main.state == State::Down(cause))
-                .collect();
-            let is_notable = stopped.iter().any(|other| other.is_notable);
-            is_notable.then(|| KnockOn {
-                first: stopped[0].main,
-                from_us: stopped[0].span.from_us,
-                words: self.refusals(&stopped, why),
-            })
-        });
+        all[first..end]
+            .iter()
+            .filter(|other| self.first.outage.covers(other))
+            .collect()
+    }
+
+    pub(super) fn starts_of_knock_ons(&self, log: &Log<'_>) -> Vec<Moment> {
+        let all = self.knock_ons();
+        let each = [Cause::NoCoverage, Cause::NoQuorum]
+            .into_iter()
+            .filter_map(|cause| {
+                let state = State::Down(cause);
+                let stopped: Vec<&Outage> = all
+                    .iter()
+                    .copied()
+                    .filter(|other| other.stretches[0].state == state)
+                    .collect();
+                let first = stopped.first()?.stretches[0];
+                let at_once = stopped
+                    .iter()
+                    .copied()
+                    .filter(|other| other.span.from_us < first.span.from_us + NOTABLE_US);
+                let masters: Vec<_> = at_once
+                    .clone()
+                    .map(|other| other.stretches[0].node)
+                    .collect();
+                let fact = if cause == Cause::NoCoverage && self.is_everything(at_once) {
+                    StoryFact::Cluster(ClusterFact::LacksCoverage)
+                } else {
+                    StoryFact::Master(masters.clone(), MasterFact::Refuses(cause))
+                };
+                let index = log.change(first.node, first.span.from_us)?;
+                Some(
+                    log.moment(index, Kind::KnockOn, &masters, fact)
+                        .because(Because::of_state(state)),
+                )
+            });
         each.collect()
     }
 
-    fn refusals(&self, stopped: &[&Outage], why: &str) -> String {
-        let (during, after) = self.split_at_end(stopped);
-        let who = match self.is_everything(stopped.iter().copied()) {
-            true => "all other shards".to_owned(),
-            false => self.shards(&during),
-        };
-        let time = during.time();
-        let meanwhile = format!("{who} refused writes for {time}, because {why}.");
-        let subject = match after.0.len() {
-            0 => return meanwhile,
-            count if count == during.0.len() => "That".to_owned(),
-            _ => format!("On {}, that", self.shards(&after)),
-        };
-        let time = after.time();
-        format!("{meanwhile} {subject} went on for {time} after this outage.")
-    }
-
-    /// The parts before and after the end of the group's outages. A short rest counts for the first part.
-    fn split_at_end(&self, stopped: &[&Outage]) -> (Refusals, Refusals) {
-        let ends_us = self.all.iter().map(|course| course.outage.measured().to_us);
-        let end_us = ends_us.fold(0, u64::max);
-        let (mut during, mut after) = (Refusals::default(), Refusals::default());
-        for other in stopped {
-            let mut length = other.length;
-            let us = other.measured().to_us.saturating_sub(end_us);
-            if us >= NOTABLE_US {
-                after.add(other.shard, Length { us, ..length });
-                length = Length {
-                    us: length.us - us,
-                    is_lower_bound: false,
-                };
-            }
-            during.add(other.shard, length);
+    /// Nothing if the drill ended first.
+    pub(super) fn ends(&self, log: &Log<'_>) -> Vec<Moment> {
+        if self.first.outage.length.is_lower_bound {
+            return Vec::new();
         }
-        (during, after)
+        let own: Vec<&Outage> = self.all.iter().map(|course| course.outage).collect();
+        let all = own.iter().copied().chain(self.knock_ons());
+        let Some(last) = all.max_by_key(|outage| outage.span.to_us) else {
+            return Vec::new();
+        };
+        let end_us = last.span.to_us;
+        let is_down = |other: &Outage| (other.span.from_us..other.span.to_us).contains(&end_us);
+        let is_over = !last.length.is_lower_bound && !self.history.outages.iter().any(is_down);
+        // A promotion says that the winner serves, and so does the end of a pause.
+        let is_untold = |outage: &&Outage| {
+            let told_us = self
+                .history
+                .last_failover(outage)
+                .map(|failover| failover.promotion.at_us);
+            let told_us = told_us.or(outage
+                .absence
+                .as_ref()
+                .filter(|absence| absence.is_paused)
+                .map(|absence| absence.span.to_us));
+            told_us.is_none_or(|told_us| told_us + NOTABLE_US < outage.span.to_us)
+        };
+        let earlier = own
+            .into_iter()
+            .filter(|outage| !is_over || outage.span.to_us + NOTABLE_US < end_us)
+            .filter(is_untold);
+        let mut moments: Vec<Moment> = earlier
+            .filter_map(|outage| {
+                Some(log.of_master(
+                    log.change(outage.next?, outage.span.to_us)?,
+                    Kind::End,
+                    outage.next?,
+                    MasterFact::Serves,
+                ))
+            })
+            .collect();
+        if let Some(index) = log.change(last.main.node, end_us).filter(|_| is_over) {
+            moments.extend(
+                self.last_wait(log, last)
+                    .map(|fact| log.moment(index, Kind::End, &[last.main.node], fact)),
+            );
+            moments.push(log.moment(
+                index,
+                Kind::End,
+                &[],
+                StoryFact::Cluster(ClusterFact::AllServe),
+            ));
+        }
+        moments
     }
 
-    fn shards(&self, refusals: &Refusals) -> String {
-        let shards: Vec<_> = refusals.0.keys().copied().collect();
-        self.history.model.names(&shards)
+    /// What a master has waited for although all nodes were back.
+    fn last_wait(&self, log: &Log<'_>, last: &Outage) -> Option<StoryFact> {
+        let end_us = last.span.to_us;
+        let back_us = self.first.outage.absence.as_ref()?.span.to_us;
+        let waited_us = end_us.checked_sub(back_us)?;
+        let mut just_before = log.rare(Span::new(end_us.saturating_sub(NOTABLE_US), end_us));
+        let cleared = just_before.find_map(|(_, record)| {
+            let Event::Node {
+                fact:
+                    Fact::FailCleared {
+                        node,
+                        why: FailCleared::NobodyServesItsSlots,
+                    },
+                ..
+            } = record.event
+            else {
+                return None;
+            };
+            self.history
+                .model
+                .number(node)
+                .filter(|_| record.at_us > back_us + NOTABLE_US)
+        });
+        let for_us = self.history.nodes.timeout_us(end_us).min(LONGEST_REJOIN_US);
+        let was_in_minority = last
+            .stretches
+            .iter()
+            .any(|stretch| matches!(stretch.state, State::Down(Cause::NoQuorum | Cause::CutOff)));
+        if was_in_minority && for_us >= 2 * NOTABLE_US && waited_us.abs_diff(for_us) < NOTABLE_US {
+            return Some(StoryFact::Cluster(ClusterFact::MinorityWait {
+                master: last.main.node,
+                for_us,
+            }));
+        }
+        Some(StoryFact::Master(vec![cleared?], MasterFact::MarkStays))
     }
 }

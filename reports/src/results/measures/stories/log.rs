@@ -5,64 +5,55 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use redrill_node::Fact;
 use redrill_sim::log::supervised::Happening;
-use redrill_sim::trace::{Event, FaultEvent, FaultSource, NodeNumber, Phase, Record, Trace};
-use redrill_sim::weather::WeatherKind;
+use redrill_sim::trace::{Event, NodeNumber, ProcessChange, Record};
 
-use super::{Because, StoryEvent, StoryEventKind, list};
-use crate::history::{Span, since_ms};
+use super::{Moment, StoryEventKind as Kind};
+use crate::history::{Absence, History, NOTABLE_US, Span};
+use crate::results::facts::{MasterFact, ReplicaFact, Return, StoryFact, Write};
+use crate::results::words::Names;
 
-pub(super) struct Log<'t> {
-    pub(super) trace: &'t Trace,
-    formed_us: u64,
+pub(crate) struct Log<'a> {
+    pub(super) history: &'a History<'a>,
+    pub(crate) names: Names,
     /// For each node, the indexes of the records about its process, its role and its replication link.
     landmarks: LiteMap<NodeNumber, Vec<usize>>,
-    /// The indexes of the records among which [`Self::twist`] looks.
-    twists: Vec<usize>,
+    /// The indexes of the other records that stories look for.
+    rare: Vec<usize>,
 }
 
-impl<'t> Log<'t> {
-    pub(super) fn new(trace: &'t Trace) -> Self {
+impl<'a> Log<'a> {
+    pub(crate) fn new(history: &'a History<'a>) -> Self {
         let mut log = Self {
-            trace,
-            formed_us: 0,
+            history,
+            names: Names::of(history.trace),
             landmarks: LiteMap::new(),
-            twists: Vec::new(),
+            rare: Vec::new(),
         };
-        for (index, record) in trace.records.iter().enumerate() {
+        for (index, record) in history.trace.records.iter().enumerate() {
             if let Some(node) = node_of(&record.event).filter(|_| is_landmark(&record.event)) {
                 log.landmarks.entry(node).or_default().push(index);
-            } else if record.event.begins(Phase::Disturb) {
-                log.formed_us = record.at_us;
-            } else if matches!(
-                record.event,
-                Event::DiskErased { .. }
-                    | Event::Node {
-                        fact: Fact::Fatal { .. },
-                        ..
-                    }
-            ) || record.event.supervised().is_some()
-            {
-                log.twists.push(index);
+            } else if is_rare(&record.event) {
+                log.rare.push(index);
             }
         }
         log
     }
 
-    pub(super) fn record(&self, index: usize) -> &'t Record {
-        &self.trace.records[index]
+    pub(super) fn record(&self, index: usize) -> &'a Record {
+        &self.history.trace.records[index]
     }
 
     pub(super) fn landmarks(
         &self,
         node: NodeNumber,
-    ) -> impl DoubleEndedIterator<Item = (usize, &'t Record)> {
+    ) -> impl DoubleEndedIterator<Item = (usize, &'a Record)> {
         let indexes = self.landmarks.get(&node).into_iter().flatten();
         indexes.map(|index| (*index, self.record(*index)))
     }
 
     /// The last such record of one instant.
     pub(super) fn find(&self, at_us: u64, is_wanted: impl Fn(&Event) -> bool) -> Option<usize> {
-        let records = &self.trace.records;
+        let records = &self.history.trace.records;
         let end = records.partition_point(|record| record.at_us <= at_us);
         (0..end)
             .rev()
@@ -78,149 +69,193 @@ impl<'t> Log<'t> {
         .or_else(|| self.find(at_us, |event| event.data().is_none()))
     }
 
-    pub(super) fn promotion(&self, winner: NodeNumber, at_us: u64) -> Option<usize> {
-        self.find(at_us, |event| matches!(event, Event::Node { node, fact: Fact::ElectionWon { .. } } if *node == winner))
+    /// Such as faults, commands and what a supervisor does.
+    pub(super) fn rare(&self, span: Span) -> impl Iterator<Item = (usize, &'a Record)> {
+        let before = self
+            .rare
+            .partition_point(|index| self.record(*index).at_us < span.from_us);
+        let later = self.rare[before..]
+            .iter()
+            .map(|index| (*index, self.record(*index)));
+        later.take_while(move |(_, record)| record.at_us <= span.to_us)
     }
 
-    pub(super) fn name(&self, node: NodeNumber) -> &'t str {
-        self.trace
-            .header
-            .nodes
-            .get(usize::from(node))
-            .map_or("an unknown node", |info| &info.name)
+    /// The last record of that instant, so that the fault comes before it.
+    pub(super) fn start_of(&self, absence: &Absence) -> Option<usize> {
+        self.find(absence.span.from_us, |event| event.data().is_none())
     }
 
-    pub(super) fn names(&self, nodes: &[NodeNumber]) -> String {
-        list(
-            &nodes
-                .iter()
-                .map(|node| self.name(*node))
-                .collect::<Vec<_>>(),
-        )
-    }
-
-    pub(super) fn event(
+    pub(super) fn moment(
         &self,
         index: usize,
-        kind: StoryEventKind,
+        kind: Kind,
         nodes: &[NodeNumber],
-        text: String,
-    ) -> StoryEvent {
-        StoryEvent {
-            at_ms: since_ms(self.record(index).at_us, self.formed_us),
-            line: index + 2,
+        fact: StoryFact,
+    ) -> Moment {
+        Moment {
+            record: index,
+            at_ms: self.history.times.drill_ms(self.record(index).at_us),
             kind,
-            text,
+            fact,
             step: None,
             because: BTreeSet::new(),
-            nodes: nodes
-                .iter()
-                .map(|node| self.name(*node).to_owned())
-                .collect(),
+            nodes: nodes.to_vec(),
         }
     }
 
-    /// `None` if no fault begins with this record.
-    pub(super) fn fault(&self, index: usize) -> Option<StoryEvent> {
-        let FaultEvent::Began {
-            source,
-            weather,
-            targets,
-            ..
-        } = self.record(index).event.fault()?
-        else {
-            return None;
-        };
-        let (step, source) = match source {
-            // The states of nodes are steps too, which the user has not written.
-            FaultSource::Step(step) if self.record(index).at_us < self.formed_us => {
-                (Some(step), "Before the drill".to_owned())
-            }
-            FaultSource::Step(step) => (Some(step), format!("Step {}", u32::from(step) + 1)),
-            FaultSource::Weather(_) if weather == Some(WeatherKind::Probe) => {
-                (None, "Probe".to_owned())
-            }
-            FaultSource::Weather(_) => (None, "Weather".to_owned()),
-        };
-        let text = format!("{source}: {}.", self.short(&targets.words, &targets.nodes));
-        let event = self.event(index, StoryEventKind::Fault, &targets.nodes, text);
-        Some(StoryEvent { step, ..event }.because([Because::Fault]))
+    pub(super) fn of_master(
+        &self,
+        index: usize,
+        kind: Kind,
+        node: NodeNumber,
+        fact: MasterFact,
+    ) -> Moment {
+        self.moment(index, kind, &[node], StoryFact::Master(vec![node], fact))
     }
 
-    /// The log has a fault only in words. We drop their addresses, and the list of all hosts that follows a partition.
-    fn short(&self, words: &str, nodes: &[NodeNumber]) -> String {
-        let infos = nodes
-            .iter()
-            .filter_map(|node| self.trace.header.nodes.get(usize::from(*node)));
-        let list = infos
-            .clone()
-            .next()
-            .and_then(|first| words.rfind(&format!(" [{} (", first.name)));
-        let words = words[..list.unwrap_or(words.len())].to_owned();
-        infos.fold(words, |words, info| {
-            words.replace(&format!(" ({})", info.address), "")
+    pub(super) fn of_replica(
+        &self,
+        index: usize,
+        kind: Kind,
+        node: NodeNumber,
+        fact: ReplicaFact,
+    ) -> Moment {
+        self.moment(index, kind, &[node], StoryFact::Replica(node, fact))
+    }
+
+    pub(super) fn promotion(&self, winner: NodeNumber, at_us: u64) -> Option<Moment> {
+        let mut own = self
+            .landmarks(winner)
+            .filter(|(_, record)| record.at_us == at_us);
+        own.find_map(|(index, record)| {
+            let Event::Node {
+                fact: Fact::ElectionWon { how, .. },
+                ..
+            } = record.event
+            else {
+                return None;
+            };
+            Some(self.of_master(index, Kind::Promotion, winner, MasterFact::Promoted(how)))
         })
     }
 
-    /// The first time in a span that a probe stopped a node, or that it ended itself or lost its files. No step says that.
-    pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<StoryEvent> {
-        let before = self
-            .twists
-            .partition_point(|index| self.record(*index).at_us < span.from_us);
-        let twists = self.twists[before..]
-            .iter()
-            .map(|index| (*index, self.record(*index)));
-        let mut during = twists.take_while(|(_, record)| record.at_us < span.to_us);
+    /// The first start of a process in a span.
+    pub(super) fn start(&self, node: NodeNumber, span: Span) -> Option<usize> {
+        let is_start = |record: &Record| {
+            matches!(
+                record.event,
+                Event::Process {
+                    change: ProcessChange::Started,
+                    ..
+                }
+            )
+        };
+        let (index, _) = self
+            .landmarks(node)
+            .find(|(_, record)| span.contains(record.at_us) && is_start(record))?;
+        Some(index)
+    }
+
+    /// The end of the absence of a master. The end of its fault says when one that was cut off is back.
+    pub(super) fn comeback(&self, absence: &Absence) -> Option<Moment> {
+        let index = self.change(absence.node, absence.span.to_us)?;
+        Some(self.of_master(
+            index,
+            Kind::Change,
+            absence.node,
+            MasterFact::Back(self.how_back(absence)?),
+        ))
+    }
+
+    fn how_back(&self, absence: &Absence) -> Option<Return> {
+        let mut own = self.landmarks(absence.node);
+        let has_changed = own.any(|(_, record)| {
+            record.at_us == absence.span.to_us && matches!(record.event, Event::Process { .. })
+        });
+        let has_started = self.start(absence.node, absence.span).is_some();
+        has_changed.then_some(if has_started {
+            Return::Start
+        } else {
+            Return::WakeUp
+        })
+    }
+
+    /// When a master that was replaced at this time became a replica.
+    pub(super) fn demotion(&self, node: NodeNumber, replaced_us: u64) -> Option<Moment> {
+        let mut later = self
+            .landmarks(node)
+            .filter(|(_, record)| record.at_us >= replaced_us);
+        let (index, master) = later.find_map(|(index, record)| {
+            let Event::Node {
+                fact:
+                    Fact::Role {
+                        replica_of: Some(master),
+                        ..
+                    },
+                ..
+            } = record.event
+            else {
+                return None;
+            };
+            Some((index, master))
+        })?;
+        let at_us = self.record(index).at_us;
+        let just_before = Span::new(at_us.saturating_sub(NOTABLE_US), at_us);
+        let absence = self.history.nodes.absences_during(node, just_before).last();
+        let fact = MasterFact::Demoted {
+            master: self.history.model.number(master)?,
+            after: absence
+                .filter(|absence| (replaced_us..=at_us).contains(&absence.span.to_us))
+                .and_then(|absence| self.how_back(absence)),
+        };
+        Some(self.of_master(index, Kind::Change, node, fact))
+    }
+
+    /// The first time in a span that a probe stopped a node, or that it ended itself, or lost its files or its address. No
+    /// step says that.
+    pub(super) fn twist(&self, master: NodeNumber, span: Span) -> Option<Moment> {
+        let mut during = self
+            .rare(span)
+            .filter(|(_, record)| record.at_us < span.to_us);
         during.find_map(|(index, record)| {
-            let predicate = if matches!(record.event, Event::DiskErased { node } if node == master)
-            {
-                "lost its files, and with them its node id"
+            let event = &record.event;
+            let fact = if matches!(event, Event::DiskErased { node } if *node == master) {
+                MasterFact::LosesFiles
+            } else if matches!(event, Event::AddressChanged { node, .. } if *node == master) {
+                MasterFact::NewAddress
             } else if let Event::Node {
                 node,
                 fact: Fact::Fatal { error },
-            } = &record.event
+            } = event
                 && *node == master
             {
-                &format!("ended itself: {}", error.trim_end_matches('.'))
+                MasterFact::Exits(error.to_string())
             } else {
-                &record
-                    .event
+                let probe = event
                     .supervised()
-                    .filter(|seen| seen.node == master && seen.what == Happening::ProbeFailed)?
-                    .words
+                    .filter(|seen| seen.node == master && seen.what == Happening::ProbeFailed)?;
+                MasterFact::Probed(probe.words.clone())
             };
-            Some(self.event(
-                index,
-                StoryEventKind::Change,
-                &[master],
-                format!("{} {predicate}.", self.name(master)),
-            ))
+            Some(self.of_master(index, Kind::Refusal, master, fact))
         })
     }
 
-    /// `m1 acknowledged a write of c2`
-    pub(super) fn acknowledgement(&self, index: usize) -> Option<String> {
+    /// That of a client or of a step.
+    pub(super) fn write(&self, index: usize) -> Option<Write> {
         let event = &self.record(index).event;
         if let Event::Operator { node, command, .. } = event {
-            return Some(format!(
-                "{} acknowledged `{}`",
-                self.name(*node),
-                console::truncate_str(command, 40, "...")
-            ));
+            return Some(Write {
+                node: *node,
+                command: Some(command.clone()),
+            });
         }
         let Event::Operation(operation) = event else {
             return None;
         };
-        let client = self
-            .trace
-            .header
-            .clients
-            .get(usize::from(operation.client))?;
-        Some(format!(
-            "{} acknowledged a write of {}",
-            self.name(operation.node?),
-            client.name
-        ))
+        Some(Write {
+            node: operation.node?,
+            command: None,
+        })
     }
 }
 
@@ -239,7 +274,22 @@ const fn is_landmark(event: &Event) -> bool {
         fact,
         Fact::Role { .. }
             | Fact::ElectionWon { .. }
+            | Fact::SyncStarted { .. }
             | Fact::FullResyncDone { .. }
             | Fact::PartialResyncDone { .. }
     )
+}
+
+fn is_rare(event: &Event) -> bool {
+    let is_listed = matches!(
+        event,
+        Event::DiskErased { .. }
+            | Event::AddressChanged { .. }
+            | Event::Operator { .. }
+            | Event::Node {
+                fact: Fact::Fatal { .. } | Fact::FailCleared { .. },
+                ..
+            }
+    );
+    is_listed || event.fault().is_some() || event.hidden().is_some()
 }

@@ -4,9 +4,10 @@ use redrill_node::{key_digest, key_slot};
 use redrill_sim::checkers::{Findings, StepWrites};
 use redrill_sim::trace::{Event, Outcome, Trace};
 
-use super::{Log, Loss, Story, StoryEvent, StoryEventKind};
+use super::{Log, Loss, Moment, Story, StoryEventKind, arranged};
 use crate::history::History;
-use crate::text::{counted, grouped};
+use crate::results::facts::{DataFact, StoryFact};
+use crate::results::words::losses;
 
 impl Story {
     /// What happened to the writes to a key. A command with several keys counts for its first.
@@ -14,7 +15,7 @@ impl Story {
     pub fn of_key(trace: &Trace, findings: &Findings, key: &str) -> Self {
         let digest = key_digest(key.as_bytes());
         let history = History::new(trace, findings);
-        let log = Log::new(trace);
+        let log = Log::new(&history);
         let of_steps = StepWrites::of(trace);
         let writes = acknowledged(trace, &of_steps, digest);
         let lost: Vec<_> = findings
@@ -24,11 +25,10 @@ impl Story {
             .filter(|write| write.key == digest)
             .cloned()
             .collect();
-        let losses = Loss::all(&history, &log, &lost);
-        let mut events = losses
+        let all_losses = Loss::all(&log, &lost);
+        let mut moments = all_losses
             .first()
-            .map(|loss| loss.story().events)
-            .unwrap_or_default();
+            .map_or_else(Vec::new, |loss| loss.tale().moments);
         let last = writes.iter().rfind(|index| {
             lost.binary_search_by_key(&Some(*index), |write| write.evidence.first())
                 .is_err()
@@ -38,46 +38,39 @@ impl Story {
                 .unchecked
                 .iter()
                 .all(|(_, write)| write.key != digest);
-        events.extend(last.and_then(|index| {
-            let fate = if is_known {
-                "was kept"
-            } else {
-                "may have been kept"
+        moments.extend(last.and_then(|index| {
+            let fact = DataFact::LastKept {
+                write: log.write(*index)?,
+                is_known,
             };
-            let text = format!("{}, the last that {fate}.", log.acknowledgement(*index)?);
-            Some(log.event(*index, StoryEventKind::Write, &[], text))
+            Some(log.moment(*index, StoryEventKind::Write, &[], StoryFact::Data(fact)))
         }));
-        events.extend(
+        moments.extend(
             writes
                 .first()
-                .and_then(|first| last_move(&history, &log, key, *first)),
+                .and_then(|first| last_move(&log, key, *first)),
         );
-        let mut title = format!(
-            "The key {key:?} has {} in the log",
-            counted(writes.len() as u64, "acknowledged write")
-        );
-        if !lost.is_empty() || is_known && !writes.is_empty() {
-            title += &format!(", and lost {}", grouped(lost.len() as u64));
-        }
+        let lost_writes = lost.len() as u64;
+        let has_count = lost_writes > 0 || is_known && !writes.is_empty();
+        let title = losses::of_key(key, writes.len() as u64, has_count.then_some(lost_writes));
         let has_any_commands = !of_steps.checked.is_empty()
             || trace.header.clients.iter().any(|client| client.is_program);
         let notes = [
-            has_any_commands
-                .then(|| "A command with several keys counts only for its first.".to_owned()),
-            (losses.len() > 1)
-                .then(|| format!("This is the largest of its {} losses.", losses.len())),
-            (!is_known).then(|| "Not all writes of this run could be checked.".to_owned()),
+            has_any_commands.then(losses::only_first_key),
+            (all_losses.len() > 1).then(|| losses::largest_of(all_losses.len())),
+            (!is_known).then(losses::not_all_checked),
         ];
         Self {
-            lost_writes: lost.len() as u64,
-            notes: notes.into_iter().flatten().collect(),
-            ..Self::new(title, events)
+            lost_writes,
+            notes: notes.into_iter().flatten().map(|note| note.text).collect(),
+            ..Self::new(&title, &arranged(moments), &log.names)
         }
     }
 }
 
 /// The last time after a record that the slot of a key went to another shard.
-fn last_move(history: &History<'_>, log: &Log<'_>, key: &str, after: usize) -> Option<StoryEvent> {
+fn last_move(log: &Log<'_>, key: &str, after: usize) -> Option<Moment> {
+    let history = log.history;
     let slot = key_slot(key.as_bytes());
     let intervals = history.intervals(history.slots.ranges().find(|range| range.contains(slot))?);
     let pair = intervals
@@ -87,13 +80,9 @@ fn last_move(history: &History<'_>, log: &Log<'_>, key: &str, after: usize) -> O
     let index = log
         .change(nodes[1], pair[1].span.from_us)
         .filter(|index| *index > after)?;
-    let [from, to] = nodes.map(|node| log.name(node));
-    Some(log.event(
-        index,
-        StoryEventKind::Change,
-        &nodes,
-        format!("Its slot {slot} moved from {from} to {to}."),
-    ))
+    let [from, to] = nodes;
+    let fact = StoryFact::Data(DataFact::SlotMoved { slot, from, to });
+    Some(log.moment(index, StoryEventKind::Change, &nodes, fact))
 }
 
 /// The indexes of their records, in order.

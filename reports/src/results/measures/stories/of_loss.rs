@@ -3,15 +3,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use redrill_node::Fact;
+use redrill_node::{Fact, KeyspaceChange};
 use redrill_sim::checkers::{LossCause, LostWrite};
-use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange};
+use redrill_sim::trace::{Event, FaultKind, NodeNumber, PauseKind, ProcessChange};
 use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
-use super::{Because, Group, Log, Story, StoryEvent, StoryEventKind as Kind, replicas, time};
-use crate::history::{Absence, Failover, Fault, History, Span};
-use crate::text::{counted, grouped};
+use super::{Because, Log, Moment, StoryEventKind as Kind, Subject, Tale, replicas};
+use crate::history::{Absence, Cause, Failover, Fault, History, Span};
+use crate::results::facts::{ClusterFact, DataFact, Lost, MasterFact, StoryFact, WhyLost};
 
 pub(super) struct Loss<'a> {
     history: &'a History<'a>,
@@ -25,14 +25,12 @@ pub(super) struct Loss<'a> {
 
 impl<'a> Loss<'a> {
     /// The largest first.
-    pub(super) fn all(
-        history: &'a History<'a>,
-        log: &'a Log<'a>,
-        lost: &'a [LostWrite],
-    ) -> Vec<Self> {
+    pub(super) fn all(log: &'a Log<'a>, lost: &'a [LostWrite]) -> Vec<Self> {
+        let history = log.history;
         let mut groups = BTreeMap::new();
         let is_proof = |index: &usize| {
-            log.trace
+            history
+                .trace
                 .records
                 .get(*index)
                 .is_some_and(|record| record.event.data().is_none())
@@ -65,39 +63,32 @@ impl<'a> Loss<'a> {
         all
     }
 
-    /// With several shards in a title, it would seem to be the loss of all.
-    pub(super) fn belongs_to(&self, group: &Group<'_>) -> bool {
-        let outage = group.first.outage;
-        group.all.len() == 1
-            && !outage.is_knock_on()
-            && self
-                .failover()
-                .is_none_or(|failover| outage.span.contains(failover.promotion.at_us))
-            && outage
-                .slots
-                .iter()
-                .any(|slots| slots.contains(self.first.slot))
-            && self
-                .proofs
-                .iter()
-                .any(|index| outage.span.contains(self.log.record(*index).at_us))
-    }
-
-    pub(super) fn story(&self) -> Story {
-        let mut events = self.faults();
-        events.extend(
-            self.failover()
-                .map(|failover| self.of_failover(failover))
-                .unwrap_or_default(),
-        );
-        events.extend(self.writes());
-        events.push(self.end());
-        let verb = if self.count == 1 { "was" } else { "were" };
-        let title = format!("{} {verb} lost", counted(self.count, "acknowledged write"));
-        Story {
-            lost_writes: self.count,
-            ..Story::new(title, events)
+    pub(super) fn tale(&self) -> Tale {
+        let lost = Lost {
+            writes: self.count,
+            node: self.last.node,
+            why: self.why(),
+            is_by_last_restart: self
+                .restart()
+                .zip(self.history.times.healed_us)
+                .is_some_and(|(absence, healed_us)| {
+                    self.log
+                        .start(absence.node, Span::new(healed_us, healed_us))
+                        .is_some()
+                }),
+            emptied: self
+                .heir()
+                .filter(|(node, at_us)| self.is_empty(*node, *at_us))
+                .map(|(node, _)| self.history.slots.shard(node)),
+        };
+        let mut moments = self.faults();
+        if let Some(failover) = self.failover() {
+            moments.extend(self.of_failover(failover));
         }
+        moments.extend(self.first_write());
+        moments.extend(self.end(&lost));
+        moments.extend(self.log.ends_of_faults(&moments));
+        Tale::new(Subject::Loss(lost), moments)
     }
 
     fn failover(&self) -> Option<&Failover> {
@@ -122,7 +113,7 @@ impl<'a> Loss<'a> {
         })
     }
 
-    fn faults(&self) -> Vec<StoryEvent> {
+    fn faults(&self) -> Vec<Moment> {
         let faults = self.proofs.iter().filter_map(|index| {
             let record = self.log.record(*index);
             let node = node_of(&record.event)?;
@@ -148,7 +139,7 @@ impl<'a> Loss<'a> {
             .collect()
     }
 
-    fn of_failover(&self, failover: &Failover) -> Vec<StoryEvent> {
+    fn of_failover(&self, failover: &Failover) -> Vec<Moment> {
         let Self { history, log, .. } = self;
         let winner = failover.promotion.node;
         let cut = history
@@ -178,16 +169,10 @@ impl<'a> Loss<'a> {
             Some(absence) => log.start_of(absence),
             None => log.change(winner, failover.origin_us),
         };
-        events.extend(
-            start
-                .into_iter()
-                .flat_map(|start| replicas::events(history, log, &[winner], start)),
-        );
-        let text = format!("{} took over.", log.name(winner));
-        events.extend(
-            log.promotion(winner, failover.promotion.at_us)
-                .map(|index| log.event(index, Kind::Promotion, &[], text)),
-        );
+        if let Some((start, master)) = start.zip(self.first.node) {
+            events.extend(replicas::moments(log, master, &[winner], start));
+        }
+        events.extend(log.promotion(winner, failover.promotion.at_us));
         events
     }
 
@@ -199,140 +184,188 @@ impl<'a> Loss<'a> {
         own.filter(|fault| fault.kind == FaultKind::Degrade && own == of_master)
     }
 
-    fn writes(&self) -> Option<StoryEvent> {
+    fn first_write(&self) -> Option<Moment> {
         let index = self.first.evidence[0];
-        let mut text = self.log.acknowledgement(index)?;
-        if self.count > 1 {
-            let lasted_us = self
-                .last
-                .acknowledged_us
-                .saturating_sub(self.first.acknowledged_us);
-            text += &format!(
-                ", the first of the {}. The last came {} later",
-                grouped(self.count),
-                time(lasted_us)
-            );
-        }
-        text.extend(
-            self.last_write_of_winner()
-                .map(|sentence| format!(". {sentence}")),
-        );
+        let fact = StoryFact::Data(DataFact::FirstLost(self.log.write(index)?));
         Some(
             self.log
-                .event(index, Kind::Write, self.first.node.as_slice(), text + "."),
+                .moment(index, Kind::Write, self.first.node.as_slice(), fact),
         )
     }
 
-    /// The version of its data at the promotion is that after one write.
-    fn last_write_of_winner(&self) -> Option<String> {
-        let won = &self.failover()?.promotion;
-        let index = self.log.find(won.at_us, |event| matches!(event, Event::Node { node, fact: Fact::Keyspace { .. } } if *node == won.node))?;
-        let Event::Node {
-            fact: Fact::Keyspace { version: own, .. },
-            ..
-        } = self.log.record(index).event
-        else {
-            return None;
-        };
-        let name = self.log.name(won.node);
-        if own == 0 {
-            return Some(format!("{name} had no write of this run"));
-        }
-        let mut earlier = self.log.trace.records[..index].iter();
-        let last = earlier.rfind(|record| matches!(record.event, Event::Node { fact: Fact::Wrote { version, .. }, .. } if version == own))?;
-        Some(format!(
-            "{name} had the writes until {:.2} s",
-            self.history.times.drill_ms(last.at_us) / 1000.0
-        ))
-    }
-
-    /// The start with which a master continued without them.
-    fn restart(&self) -> Option<usize> {
-        let crash = *self
-            .proofs
-            .first()
+    /// The absence after which a master continued without them.
+    fn restart(&self) -> Option<&Absence> {
+        let (_, absence) = self
+            .crash()
             .filter(|_| self.first.cause == LossCause::NotPersisted && self.failover().is_none())?;
-        let mut later = self
-            .log
-            .landmarks(node_of(&self.log.record(crash).event)?)
-            .filter(|(index, _)| *index > crash);
-        Some(
-            later
-                .find(|(_, record)| {
-                    matches!(
-                        record.event,
-                        Event::Process {
-                            change: ProcessChange::Started,
-                            ..
-                        }
-                    )
-                })?
-                .0,
-        )
+        absence.span.has_ended().then_some(absence)
     }
 
-    /// The record with which a master that still had them became a replica.
-    fn demotion(&self) -> Option<usize> {
-        let won_us = self
+    /// The master that went on without them, and since when.
+    fn heir(&self) -> Option<(NodeNumber, u64)> {
+        let promoted = self
             .failover()
-            .filter(|_| self.crash().is_none())?
-            .promotion
-            .at_us;
-        let mut later = self
+            .map(|failover| (failover.promotion.node, failover.promotion.at_us));
+        promoted.or_else(|| {
+            self.restart()
+                .map(|absence| (absence.node, absence.span.to_us))
+        })
+    }
+
+    /// Whether a node had restarted without any data, and had received none by this time.
+    fn is_empty(&self, node: NodeNumber, at_us: u64) -> bool {
+        let is_start = |event: &Event| {
+            matches!(
+                event,
+                Event::Process {
+                    change: ProcessChange::Started,
+                    ..
+                }
+            )
+        };
+        let is_sync = |event: &Event| {
+            matches!(
+                event,
+                Event::Node {
+                    fact: Fact::FullResyncDone { .. } | Fact::PartialResyncDone { .. },
+                    ..
+                }
+            )
+        };
+        let mut earlier = self
             .log
-            .landmarks(self.last.node?)
-            .filter(|(_, record)| record.at_us >= won_us);
+            .landmarks(node)
+            .filter(|(_, record)| record.at_us <= at_us);
+        let Some((_, last)) =
+            earlier.rfind(|(_, record)| is_start(&record.event) || is_sync(&record.event))
+        else {
+            return false;
+        };
+        let loads_nothing = |event: &Event| matches!(event, Event::Node { node: own, fact: Fact::Keyspace { version: 0, why: KeyspaceChange::Loaded } } if *own == node);
+        // The data of `[data]` have no version, but take time to load.
+        let loading = self.history.nodes.whole(
+            node,
+            Cause::Stalled(PauseKind::Loading),
+            Span::new(last.at_us, at_us + 1),
+        );
+        is_start(&last.event)
+            && last.at_us > self.history.times.formed_us
+            && loading.is_none()
+            && self.log.find(last.at_us, loads_nothing).is_some()
+    }
+
+    fn why(&self) -> WhyLost {
+        let words = self.first.why.clone();
+        match self.first.cause {
+            LossCause::Superseded => WhyLost::SplitBrain,
+            LossCause::NotReplicated => WhyLost::NotReplicated,
+            LossCause::Forced => WhyLost::Forced,
+            LossCause::NotPersisted => self
+                .restart()
+                .and_then(|absence| self.why_not_in_files(absence))
+                .unwrap_or(WhyLost::Other(words)),
+            LossCause::WaitedElsewhere | LossCause::Deleted => WhyLost::Other(words),
+            LossCause::Open => WhyLost::Unknown(words),
+            LossCause::Unexplained => WhyLost::Forbidden(words),
+        }
+    }
+
+    /// `None` if a step may have changed what the node saves, or has erased that.
+    fn why_not_in_files(&self, absence: &Absence) -> Option<WhyLost> {
+        let header = &self.history.trace.header;
+        let info = header.nodes.get(usize::from(absence.node))?;
+        if absence.is_displaced
+            || self
+                .history
+                .last_fault(absence.node, FaultKind::Run, absence.span.to_us)
+                .is_some()
+        {
+            return None;
+        }
+        let policy = info
+            .config
+            .get("appendfsync")
+            .or(header.config.get("appendfsync"));
+        Some(if info.persistent {
+            WhyLost::NotOnDisk(policy.map_or("everysec", String::as_str).to_owned())
+        } else if self.is_empty(absence.node, absence.span.to_us) {
+            WhyLost::NoPersistence
+        } else {
+            WhyLost::NotInSnapshot
+        })
+    }
+
+    /// That the heir lacks them, or that they came too late for it.
+    fn lack(&self, lost: &Lost) -> Option<Moment> {
+        let (heir, at_us) = self.heir()?;
+        let written_us = self.first.executed_us.unwrap_or(self.first.acknowledged_us);
+        if written_us > at_us {
+            return Some(self.log.of_master(
+                self.log.find(written_us, |_| true)?,
+                Kind::Losing,
+                self.first.node?,
+                MasterFact::WritesLate,
+            ));
+        }
+        let fact = MasterFact::Lacks {
+            is_empty: lost.emptied.is_some(),
+        };
         Some(
-            later
-                .find(|(_, record)| {
-                    matches!(
-                        record.event,
-                        Event::Node {
-                            fact: Fact::Role {
-                                replica_of: Some(_),
-                                ..
-                            },
-                            ..
-                        }
-                    )
-                })?
-                .0,
+            self.log
+                .of_master(self.log.change(heir, at_us)?, Kind::Other, heir, fact),
         )
     }
 
-    fn end(&self) -> StoryEvent {
-        let last = self
+    /// How the last copy of them went.
+    fn end(&self, lost: &Lost) -> Vec<Moment> {
+        let Self { history, log, .. } = self;
+        let mut moments: Vec<Moment> = self
+            .restart()
+            .and_then(|absence| log.comeback(absence))
+            .into_iter()
+            .collect();
+        moments.extend(self.lack(lost));
+        let survivor = self
+            .failover()
+            .filter(|_| self.crash().is_none())
+            .zip(self.last.node);
+        if let Some((failover, master)) = survivor
+            && let Some(demotion) = log.demotion(master, failover.promotion.at_us)
+        {
+            moments.push(log.moment(
+                demotion.record,
+                Kind::Other,
+                &[master],
+                StoryFact::Data(DataFact::Erased(master)),
+            ));
+            moments.push(demotion);
+        }
+        let records = self
             .proofs
             .iter()
             .copied()
-            .chain(self.restart())
-            .fold(self.last.evidence[0], usize::max);
-        let demotion = self.demotion().filter(|demotion| *demotion > last);
-        let subject = if self.count == 1 {
-            "The write was"
-        } else {
-            "The writes were"
-        };
-        let mut text = format!(
-            "{subject} lost ({}): {}.",
-            self.first.cause.label(),
-            self.first.why
+            .chain(moments.iter().map(|moment| moment.record));
+        let last = records.fold(self.last.evidence[0], usize::max);
+        if let Some(healed_us) = history
+            .times
+            .healed_us
+            .filter(|healed_us| *healed_us <= log.record(last).at_us)
+        {
+            let fact = StoryFact::Cluster(ClusterFact::DrillEnds {
+                restarts: lost.is_by_last_restart,
+            });
+            moments.extend(
+                log.find(healed_us, |_| true)
+                    .map(|index| log.moment(index, Kind::Fault, &[], fact)),
+            );
+        }
+        let end = log.moment(
+            last,
+            Kind::Loss,
+            self.last.node.as_slice(),
+            StoryFact::Lost(lost.clone()),
         );
-        if let Some(master) = demotion.and(self.last.node) {
-            text = format!("{} became a replica. {text}", self.log.name(master));
-        }
-        if self.restart().is_some_and(|restart| {
-            Some(self.log.record(restart).at_us) == self.history.times.healed_us
-        }) {
-            text += " That restart came from the end of the drill, which starts dead nodes unless their crash has returns = \"never\".";
-        }
-        self.log
-            .event(
-                demotion.unwrap_or(last),
-                Kind::Loss,
-                self.last.node.as_slice(),
-                text,
-            )
-            .because(Because::of_loss(self.first.cause))
+        moments.push(end.because(Because::of_loss(self.first.cause)));
+        moments
     }
 }

@@ -5,29 +5,36 @@
 use std::collections::BTreeSet;
 
 use redrill_node::Fact;
-use redrill_sim::checkers::Violation;
+use redrill_sim::checkers::{Findings, Violation};
 use redrill_sim::trace::{Event, FaultEvent, NodeNumber, ProcessChange, Trace};
 use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
-use super::{Log, MOST_EVENTS, Story, StoryEvent, StoryEventKind as Kind};
+use super::{Log, Moment, Story, StoryEventKind as Kind, Subject, Tale};
+use crate::history::History;
+use crate::results::facts::{ClusterFact, Injected, ReplicaFact, StoryFact};
 
 const MOST_FAULTS: usize = 4;
+
+/// Before the violation itself.
+const MOST_EVENTS: usize = 6;
+
+pub(super) fn tale(log: &Log<'_>, violation: &Violation) -> Tale {
+    let scene = Scene::of(log.history.trace, violation);
+    let moments = scene.map_or_else(Vec::new, |scene| scene.moments(log, violation));
+    Tale::new(
+        Subject::Violation(violation.code, violation.words.clone()),
+        moments,
+    )
+}
 
 impl Story {
     #[doc(hidden)]
     #[must_use]
-    pub fn of_violation(trace: &Trace, violation: &Violation) -> Self {
-        let title = format!(
-            "Invariant {} broke: {}",
-            violation.code.label(),
-            violation.words.trim_end_matches('.')
-        );
-        let events = Scene::of(trace, violation).map(|scene| scene.events(violation));
-        Self {
-            invariant: Some(violation.code),
-            ..Self::new(title, events.unwrap_or_default())
-        }
+    pub fn of_violation(trace: &Trace, findings: &Findings, violation: &Violation) -> Self {
+        let history = History::new(trace, findings);
+        let log = Log::new(&history);
+        tale(&log, violation).story(&log.names)
     }
 
     /// The indexes of all steps that belong into that story, also if it has no room for them.
@@ -87,15 +94,14 @@ impl<'t> Scene<'t> {
         })
     }
 
-    fn events(&self, violation: &Violation) -> Vec<StoryEvent> {
-        let log = Log::new(self.trace);
+    fn moments(&self, log: &Log<'_>, violation: &Violation) -> Vec<Moment> {
         let faults = self
             .faults()
             .rev()
             .take(MOST_FAULTS)
             .filter_map(|index| log.fault(index));
-        let mut events: Vec<_> = faults
-            .map(|fault| StoryEvent {
+        let mut moments: Vec<_> = faults
+            .map(|fault| Moment {
                 because: BTreeSet::new(),
                 ..fault
             })
@@ -105,25 +111,16 @@ impl<'t> Scene<'t> {
             .map(|(index, _)| index)
             .filter(|index| *index <= self.end);
         let mut changes: Vec<_> = earlier
-            .filter_map(|index| change(&log, index))
-            .filter(|event| event.at_ms >= 0.0)
+            .filter_map(|index| change(log, index))
+            .filter(|moment| moment.at_ms >= 0.0)
             .collect();
-        sort_by_key(&mut changes, |event| {
-            (event.kind == Kind::Promotion, event.line)
+        sort_by_key(&mut changes, |moment| {
+            (moment.kind == Kind::Promotion, moment.record)
         });
-        events.extend(
-            changes
-                .into_iter()
-                .rev()
-                .take(MOST_EVENTS - 1 - events.len()),
-        );
-        events.push(log.event(
-            self.end,
-            Kind::Violation,
-            &violation.nodes,
-            "The log shows the violation.".to_owned(),
-        ));
-        events
+        moments.extend(changes.into_iter().rev().take(MOST_EVENTS - moments.len()));
+        let fact = StoryFact::Cluster(ClusterFact::Violation(violation.code));
+        moments.push(log.moment(self.end, Kind::Violation, &violation.nodes, fact));
+        moments
     }
 
     fn faults(&self) -> impl DoubleEndedIterator<Item = usize> {
@@ -161,26 +158,33 @@ fn with_partners(trace: &Trace, nodes: &BTreeSet<NodeNumber>) -> BTreeSet<NodeNu
 }
 
 #[expect(clippy::wildcard_enum_match_arm, reason = "few events matter here")]
-fn change(log: &Log<'_>, index: usize) -> Option<StoryEvent> {
-    let event = &log.record(index).event;
-    let (kind, predicate) = match event {
+fn change(log: &Log<'_>, index: usize) -> Option<Moment> {
+    let record = log.record(index);
+    let node = node_of(&record.event)?;
+    let synced =
+        |is_full| Some(log.of_replica(index, Kind::Change, node, ReplicaFact::Synced { is_full }));
+    match &record.event {
         Event::Process {
             change: ProcessChange::Started,
             ..
-        } => (Kind::Change, "started"),
-        Event::Node { fact, .. } => match fact {
-            Fact::ElectionWon { .. } => (Kind::Promotion, "took over"),
-            Fact::FullResyncDone { .. } => (Kind::Change, "finished a full sync"),
-            Fact::PartialResyncDone { .. } => (Kind::Change, "continued with a partial sync"),
-            _ => return None,
-        },
-        _ => return None,
-    };
-    let node = node_of(event)?;
-    Some(log.event(
-        index,
-        kind,
-        &[node],
-        format!("{} {predicate}.", log.name(node)),
-    ))
+        } => Some(log.moment(
+            index,
+            Kind::Change,
+            &[node],
+            StoryFact::Fault(Injected::Start(vec![node])),
+        )),
+        Event::Node {
+            fact: Fact::ElectionWon { .. },
+            ..
+        } => log.promotion(node, record.at_us),
+        Event::Node {
+            fact: Fact::FullResyncDone { .. },
+            ..
+        } => synced(true),
+        Event::Node {
+            fact: Fact::PartialResyncDone { .. },
+            ..
+        } => synced(false),
+        _ => None,
+    }
 }

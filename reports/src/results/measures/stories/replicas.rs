@@ -1,105 +1,145 @@
-//! The state of the replicas when their master failed.
+//! What was unusual about the replicas when their master failed. One that was in sync gets no event.
 
 use redrill_node::Fact;
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{Event, Evidence, FaultKind, NodeNumber};
 
-use super::{Log, StoryEvent, StoryEventKind, time};
-use crate::history::{Fault, History, MasterLink};
+use super::{Log, Moment, StoryEventKind as Kind};
+use crate::history::{Fault, MasterLink, NOTABLE_US, Span};
+use crate::results::facts::ReplicaFact;
 
-/// Further replicas that were not in sync are only counted.
-const MOST_TOLD: usize = 2;
+/// Of many replicas that were not in sync.
+pub(super) const MOST_TOLD: usize = 2;
 
 /// Why a replica did not receive the writes of its master.
 struct Trouble {
-    predicate: String,
+    /// `None` if its fault says it all.
+    fact: Option<ReplicaFact>,
     fault: Option<Fault>,
 }
 
-/// An event at the record with this index, and the earlier faults that had kept writes from these replicas.
-pub(super) fn events(
-    history: &History<'_>,
+/// Events at the record with this index, and the earlier faults that had kept writes from these replicas.
+pub(super) fn moments(
     log: &Log<'_>,
+    master: NodeNumber,
     replicas: &[NodeNumber],
     index: usize,
-) -> Vec<StoryEvent> {
-    if replicas.is_empty() || !log.trace.header.has(Evidence::Replication) {
+) -> Vec<Moment> {
+    if !log.history.trace.header.has(Evidence::Replication) {
         return Vec::new();
     }
     let before_us = log.record(index).at_us.saturating_sub(1);
-    let mut connected = Vec::new();
-    let mut hit = Vec::new();
-    let mut troubles = Vec::new();
-    for &replica in replicas {
-        match trouble(history, log, replica, before_us) {
-            Some(trouble) => troubles.push((replica, trouble)),
-            None if history
-                .nodes
-                .absence_at(replica, before_us + 1)
-                .is_some_and(|absence| !absence.is_cut_off) =>
-            {
-                hit.push(replica)
-            }
-            None => connected.push(replica),
-        }
-    }
-    let mut events = Vec::new();
-    let mut sentences = Vec::new();
-    for (replica, trouble) in troubles.iter().take(MOST_TOLD) {
-        sentences.push(format!("{} {}.", log.name(*replica), trouble.predicate));
-        events.extend(trouble.fault.and_then(|fault| log.fault(fault.record)));
-    }
-    if troubles.len() > MOST_TOLD {
-        sentences.push(format!("{} more had no link.", troubles.len() - MOST_TOLD));
-    }
-    if !hit.is_empty() {
-        sentences.push(format!("{} failed at the same time.", log.names(&hit)));
-    }
-    if !connected.is_empty() {
-        sentences.push(format!(
-            "{} had a replication link when this began.",
-            log.names(&connected)
-        ));
-    }
-    events.push(log.event(
-        index,
-        StoryEventKind::Replicas,
-        replicas,
-        sentences.join(" "),
-    ));
-    events
+    let each = replicas.iter().filter_map(|&replica| {
+        let Some(Trouble { fact, fault }) = trouble(log, replica, before_us) else {
+            return lag(log, master, replica, before_us).map(Vec::from);
+        };
+        let fault = fault.and_then(|fault| log.fault(fault.record));
+        let state = fact.map(|fact| log.of_replica(index, Kind::Replicas, replica, fact));
+        Some(fault.into_iter().chain(state).collect())
+    });
+    each.take(MOST_TOLD).flatten().collect()
 }
 
-fn trouble(
-    history: &History<'_>,
+/// The step that delays the writes of a master at this time, and its effect.
+pub(super) fn lag(
     log: &Log<'_>,
+    master: NodeNumber,
     replica: NodeNumber,
     at_us: u64,
-) -> Option<Trouble> {
-    let nodes = &history.nodes;
-    let since = |from_us: u64| time(at_us.saturating_sub(from_us));
+) -> Option<[Moment; 2]> {
+    let faults = log.history.nodes.faults.sources.values();
+    let mut active = faults.filter(|(fault, active)| {
+        fault.kind == FaultKind::Degrade && fault.step().is_some() && active.contains(at_us)
+    });
+    active.find_map(|(fault, _)| {
+        let following = log.history.trace.records[fault.record + 1..].iter();
+        let by_us = following
+            .map_while(|record| record.event.hidden())
+            .find_map(|event| {
+                let HiddenEvent::Delayed { from, to, delay_us } = event else {
+                    return None;
+                };
+                (from.contains(&master) && to.contains(&replica)).then_some(*delay_us)
+            })?;
+        let effect = log.of_replica(
+            fault.record,
+            Kind::Replicas,
+            replica,
+            ReplicaFact::Lags { by_us },
+        );
+        Some([log.fault(fault.record)?, effect])
+    })
+}
+
+/// The first sync in a span that asked to continue the same history and became a full one, and its end.
+pub(super) fn outrun_backlog(
+    log: &Log<'_>,
+    replica: NodeNumber,
+    span: Span,
+) -> Option<[Moment; 2]> {
+    let mut asked = None;
+    for (index, record) in log
+        .landmarks(replica)
+        .filter(|(_, record)| record.at_us >= span.from_us)
+    {
+        if let Event::Node {
+            fact: Fact::SyncStarted { from },
+            ..
+        } = record.event
+        {
+            asked = from
+                .filter(|_| span.contains(record.at_us))
+                .map(|(id, offset)| (index, id, offset));
+        } else if let Event::Node {
+            fact: Fact::FullResyncDone { id, offset, .. },
+            ..
+        } = record.event
+            && let Some((start, ..)) = asked
+                .take()
+                .filter(|(_, own_id, own_offset)| *own_id == id && *own_offset < offset)
+        {
+            return Some([
+                log.of_replica(start, Kind::Replicas, replica, ReplicaFact::OutrunsBacklog),
+                log.of_replica(
+                    index,
+                    Kind::Change,
+                    replica,
+                    ReplicaFact::Synced { is_full: true },
+                ),
+            ]);
+        }
+    }
+    None
+}
+
+fn trouble(log: &Log<'_>, replica: NodeNumber, at_us: u64) -> Option<Trouble> {
+    let history = log.history;
     let links = history.elections.links.until(replica, at_us);
     // A replica also pauses by itself, to delete its old data.
     let is_loading = links
         .last()
         .is_some_and(|(_, link)| matches!(link, MasterLink::SyncStarted | MasterLink::Loading));
-    if let Some(absence) = nodes
-        .absence_at(replica, at_us)
-        .filter(|absence| !(absence.is_cut_off || absence.is_paused && is_loading))
+    let absence = history.nodes.absence_at(replica, at_us);
+    if let Some(absence) =
+        absence.filter(|absence| !(absence.is_cut_off || absence.is_paused && is_loading))
     {
         return Some(Trouble {
-            predicate: format!(
-                "had been down or paused for {}",
-                since(absence.span.from_us)
-            ),
+            fact: None,
             fault: absence.fault,
         });
     }
-    if let Some((from_us, fault)) = nodes.detachment(replica, at_us) {
-        return Some(Trouble {
-            predicate: format!("had been cut off from its master for {}", since(from_us)),
-            fault,
-        });
+    if let Some((from_us, fault)) = history.nodes.detachment(replica, at_us) {
+        let for_us = at_us - from_us;
+        let fact = (for_us >= NOTABLE_US).then_some(ReplicaFact::Detached { for_us });
+        return Some(Trouble { fact, fault });
     }
+    unfinished_sync(log, replica, at_us)
+}
+
+fn unfinished_sync(log: &Log<'_>, replica: NodeNumber, at_us: u64) -> Option<Trouble> {
+    let history = log.history;
+    let nodes = &history.nodes;
+    let links = history.elections.links.until(replica, at_us);
     let role = log.landmarks(replica).rfind(|(_, record)| {
         record.at_us <= at_us
             && matches!(
@@ -122,15 +162,18 @@ fn trouble(
         .or(has_new_role.then_some(role_us))?;
     let last = later.last().map_or(MasterLink::Lost, |(_, link)| *link);
     let state = match last {
+        _ if later.iter().any(|(_, link)| *link == MasterLink::Refused) => {
+            ReplicaFact::RefusesSnapshot
+        }
         MasterLink::SyncStarted if later.iter().filter(|(_, link)| *link == last).count() > 2 => {
-            "had begun one sync after another"
+            ReplicaFact::SyncsAgainAndAgain
         }
-        MasterLink::SyncStarted => "was still in a sync",
-        MasterLink::Loading => "was loading a full sync",
-        MasterLink::Refused => "could not read the snapshot of its master",
-        MasterLink::Started | MasterLink::Promoted | MasterLink::Lost | MasterLink::Synced => {
-            "had no replication link"
-        }
+        MasterLink::SyncStarted | MasterLink::Loading => ReplicaFact::Syncing,
+        MasterLink::Refused
+        | MasterLink::Started
+        | MasterLink::Promoted
+        | MasterLink::Lost
+        | MasterLink::Synced => ReplicaFact::HasNoLink,
     };
     let restart = nodes
         .absence_at(replica, lost_us.saturating_sub(1))
@@ -141,10 +184,7 @@ fn trouble(
             .filter(|fault| synced.is_some_and(|synced| links[synced].0 < fault.began_us))
     };
     Some(Trouble {
-        predicate: format!(
-            "{state}, and had not been in sync for at least {}",
-            since(lost_us)
-        ),
+        fact: Some(state),
         fault: restart
             .or_else(resync)
             .or_else(|| nodes.detachment(replica, lost_us)?.1),

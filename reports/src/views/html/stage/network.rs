@@ -12,7 +12,7 @@ use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
 use super::notes::{Note, Notes, Topic};
-use crate::results::measures::list;
+use crate::results::words::list;
 
 /// The side with the most masters comes first.
 #[derive(PartialEq, Serialize)]

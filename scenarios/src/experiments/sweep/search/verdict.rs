@@ -135,7 +135,7 @@ impl Limits {
             | Issue::NotJudged(_)
             | Issue::Interrupted
             | Issue::Limit(_) => true,
-            Issue::Step(_) => matches!(self, Self::OfDrill),
+            Issue::Step(..) => matches!(self, Self::OfDrill),
             // A search passes through the lengths that are too short for a failover, so such an outage is no surprise.
             Issue::RefusedReplica | Issue::UnexpectedOutage(_) => false,
         }
@@ -194,7 +194,7 @@ fn why(issue: Issue<'_>, run: &RunSummary) -> String {
             };
             format!("{}: {reason}", limit.text)
         }
-        Issue::Step(step) => of_step(step.step, step.expected),
+        Issue::Step(step, _) => of_step(step.step, step.expected),
         Issue::Broken(rule) => format!("{}: {}", rule.code.label(), rule.words),
         Issue::NotJudged(why) => why.to_string(),
         Issue::ProgramFailed(_) => "your program failed".to_owned(),

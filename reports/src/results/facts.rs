@@ -1,0 +1,502 @@
+//! What a result can say about a run, as data.
+//!
+//! `measures` finds these facts, `summary/answer` selects among them, and `words` has the sentence for each. If a sentence would be
+//! false for some runs, those runs need another kind of fact. A length is that of the whole condition, not of its overlap
+//! with an outage.
+
+use redrill_node::{Bug, FailoverKind, SlotRange};
+use redrill_sim::checkers::Invariant;
+use redrill_sim::scenario::CrashKind;
+use redrill_sim::trace::{ClientNumber, NodeNumber, PauseKind};
+
+use crate::history::{Cause, Length, Masters, Obstacle, Span};
+
+pub(crate) type Nodes = Vec<NodeNumber>;
+
+/// JSON has the sentences of a result, and not its facts. A result that was read from JSON still equals the original.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Unsaved<T>(pub(crate) T);
+
+impl<T> PartialEq for Unsaved<T> {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+/// What happened at one moment of a story.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum StoryFact {
+    Fault(Injected),
+    Replica(NodeNumber, ReplicaFact),
+    Master(Nodes, MasterFact),
+    Cluster(ClusterFact),
+    Data(DataFact),
+    Obstacle(Delay),
+    Lost(Lost),
+}
+
+/// What a step or the weather has done.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Injected {
+    Crash(Victims, CrashKind),
+    Restart(Victims),
+    Start(Nodes),
+    /// `None` if the fault has no length of its own.
+    Sleep(Nodes, Option<u64>),
+    Freeze(Victims),
+    /// From all other nodes.
+    Cut(Victims),
+    Separation(Victims, Victims),
+    FullDisk(Nodes),
+    Command(Nodes, String),
+    /// Any other one, with the number of its step and the words of the log.
+    Step(u32, String),
+    BeforeDrill(String),
+    Weather(String),
+    Probe(String),
+    /// The end of a partition, with no other fault of the links left.
+    NetworkBack,
+    WakeUp(Nodes),
+    RoomOnDisk(Nodes),
+    StepEnds(u32),
+}
+
+impl Injected {
+    /// Of a fault that takes nodes out.
+    pub(crate) const fn victims(&self) -> Option<&Victims> {
+        let (Self::Crash(victims, _)
+        | Self::Restart(victims)
+        | Self::Freeze(victims)
+        | Self::Cut(victims)) = self
+        else {
+            return None;
+        };
+        Some(victims)
+    }
+}
+
+#[derive(Clone, PartialEq, Debug, Default)]
+pub(crate) struct Victims {
+    pub(crate) masters: Nodes,
+    pub(crate) others: Nodes,
+    pub(crate) clients: Vec<ClientNumber>,
+    /// If they are all nodes of one zone.
+    pub(crate) zone: Option<String>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum ReplicaFact {
+    Detached {
+        for_us: u64,
+    },
+    Lags {
+        by_us: u64,
+    },
+    /// Its master has failed while it lagged, and no write was lost.
+    CatchesUp,
+    Syncing,
+    SyncsAgainAndAgain,
+    RefusesSnapshot,
+    HasNoLink,
+    StartsAlone {
+        master: NodeNumber,
+    },
+    OutrunsBacklog,
+    Synced {
+        is_full: bool,
+    },
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum MasterFact {
+    /// Its event loop is blocked.
+    Blocked(PauseKind, Length),
+    /// Any other cause for which it takes no write.
+    Refuses(Cause),
+    /// It takes writes that do not reach its successor.
+    Losing {
+        replica: Option<NodeNumber>,
+    },
+    /// It has been replaced, and does not know that yet.
+    WritesLate,
+    Busy,
+    LosesFiles,
+    NewAddress,
+    /// With the error of the server.
+    Exits(String),
+    /// With the words of the supervisor.
+    Probed(String),
+    /// `None` if the masters have also waited for each other, or for a slow link.
+    MarkedFail(Option<Detection>),
+    Promoted(FailoverKind),
+    Back(Return),
+    /// `after` is `None` if the node had been running.
+    Demoted {
+        master: NodeNumber,
+        after: Option<Return>,
+    },
+    MarkStays,
+    GetsSlots,
+    Serves,
+    /// It has just been promoted or restarted, without some writes.
+    Lacks {
+        is_empty: bool,
+    },
+}
+
+impl MasterFact {
+    /// Whether its sentence about several masters is still true a little after it happened to the first.
+    pub(crate) const fn has_plural(&self) -> bool {
+        matches!(
+            self,
+            Self::Refuses(_)
+                | Self::MarkedFail(None)
+                | Self::Promoted(FailoverKind::Automatic)
+                | Self::Back(_)
+                | Self::Serves
+                | Self::Lacks { .. }
+        )
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Detection {
+    pub(crate) timeout_us: u64,
+    pub(crate) rest_us: u64,
+}
+
+/// How an absence has ended.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Return {
+    Start,
+    WakeUp,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum ClusterFact {
+    NoElection(Masters),
+    /// All healthy masters stop because of another shard.
+    LacksCoverage,
+    AllServe,
+    MinorityWait {
+        master: NodeNumber,
+        for_us: u64,
+    },
+    DrillEnds {
+        restarts: bool,
+    },
+    Violation(Invariant),
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum DataFact {
+    FirstLost(Write),
+    LastKept {
+        write: Write,
+        is_known: bool,
+    },
+    Erased(NodeNumber),
+    SlotMoved {
+        slot: u16,
+        from: NodeNumber,
+        to: NodeNumber,
+    },
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Write {
+    pub(crate) node: NodeNumber,
+    /// `None` for that of a client.
+    pub(crate) command: Option<String>,
+}
+
+/// Why a failover came late, or not at all.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Delay {
+    pub(crate) masters: Nodes,
+    pub(crate) obstacle: Obstacle,
+    /// The voters or replicas that were missing.
+    pub(crate) missing: Nodes,
+    /// Whether the masters have returned with their slots.
+    pub(crate) are_back: bool,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Lost {
+    pub(crate) writes: u64,
+    /// The one that has acknowledged them.
+    pub(crate) node: Option<NodeNumber>,
+    pub(crate) why: WhyLost,
+    /// Whether the end of the drill has restarted their node.
+    pub(crate) is_by_last_restart: bool,
+    /// Their shard, if it went on without any key.
+    pub(crate) emptied: Option<NodeNumber>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum WhyLost {
+    SplitBrain,
+    NotReplicated,
+    Forced,
+    NoPersistence,
+    NotInSnapshot,
+    /// With `appendfsync`.
+    NotOnDisk(String),
+    /// The rare ones have the words of the ledger.
+    Other(String),
+    Unknown(String),
+    Forbidden(String),
+}
+
+/// What some outages with one story meant for clients.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Impact {
+    pub(crate) down: Down,
+    pub(crate) felt: Felt,
+    /// If only writes have failed throughout.
+    pub(crate) reads: Option<Reads>,
+    /// For how long writes failed, if that went on after the outage.
+    pub(crate) longer_gap: Option<Length>,
+    /// The healthy shards that have stopped for longer than an election takes.
+    pub(crate) others: Option<Down>,
+    /// Whether those have still served reads.
+    pub(crate) others_serve_reads: bool,
+    pub(crate) resolution: Option<Resolution>,
+    pub(crate) delay: Option<Delay>,
+    pub(crate) cause: Option<Origin>,
+    /// Of masters that ran, if that was a large part of the outage.
+    pub(crate) refusal: Option<(Nodes, Cause)>,
+    /// Whether the story of another outage tells all of this one.
+    pub(crate) is_told: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Reads {
+    Worked,
+    FailedFor(u64),
+}
+
+/// The fault after which an outage is named.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Origin {
+    /// As the file numbers it.
+    pub(crate) step: Option<u32>,
+    pub(crate) fault: Injected,
+    /// For how long the outage had lasted, if the fault has only prolonged it.
+    pub(crate) late_us: Option<u64>,
+    /// For how long the master was away, if it had only paused.
+    pub(crate) pause_us: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Down {
+    pub(crate) scope: Scope,
+    pub(crate) shortest_us: u64,
+    pub(crate) longest_us: u64,
+    pub(crate) end: End,
+}
+
+/// A shard has the name of its first master.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Scope {
+    Part(NodeNumber, Vec<SlotRange>),
+    Shards(Nodes),
+    /// It differs between runs.
+    AnyOne,
+    AllOthers,
+    Cluster,
+}
+
+impl Scope {
+    pub(crate) fn is_one_shard(&self) -> bool {
+        matches!(self, Self::Shards(shards) if shards.len() == 1)
+    }
+}
+
+/// The worst is the last.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum End {
+    Recovered,
+    WithLogs,
+    WithDrill,
+    Never,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Felt {
+    Failed(Access),
+    /// The old master still served other clients.
+    FailedForSome,
+    FailedOnAndOff,
+    /// No command failed.
+    Waited,
+    /// No client used these slots, or the log does not show clients.
+    NotTried,
+    /// The old master answered to the end.
+    Unnoticed,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) enum Access {
+    All,
+    Writes,
+    Reads,
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Resolution {
+    Elected(Nodes),
+    ElectedLate(Nodes),
+    ElectedAfterReturn {
+        masters: Nodes,
+        winners: Nodes,
+    },
+    /// The outage went on.
+    ElectedInVain(Nodes),
+    ByCommand(Nodes),
+    BackSoon(Nodes),
+    Moved(Nodes),
+    NoFailover,
+}
+
+/// What went wrong although the master of a shard served.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Aside {
+    pub(crate) span: Span,
+    pub(crate) trouble: Trouble,
+}
+
+impl Aside {
+    pub(crate) const fn stranded(&self) -> Option<&Stranded> {
+        let Trouble::Stranded(stranded) = &self.trouble else {
+            return None;
+        };
+        Some(stranded)
+    }
+
+    pub(crate) fn has_lost_clients(&self) -> bool {
+        self.stranded().is_some_and(|stranded| stranded.is_lost)
+    }
+}
+
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Trouble {
+    Stranded(Stranded),
+    Unprotected {
+        masters: Nodes,
+    },
+    ReplicaDetached {
+        replica: NodeNumber,
+        master: NodeNumber,
+    },
+    ReplicaBlocked(NodeNumber, PauseKind),
+    ReplicaFlushes(NodeNumber),
+    FailoverTimedOut(NodeNumber),
+    /// With the words of the supervisor. `is_pending`: the pod had no host.
+    Supervised {
+        node: NodeNumber,
+        words: String,
+        times: usize,
+        is_pending: bool,
+        has_ended: bool,
+    },
+    Unfinished {
+        step: u32,
+        why: String,
+    },
+    LateProgram {
+        client: ClientNumber,
+        shard: NodeNumber,
+        is_open: bool,
+        outage_us: u64,
+    },
+    HeldProgram {
+        client: ClientNumber,
+        node: NodeNumber,
+    },
+}
+
+/// Clients whose commands failed at masters that served.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Stranded {
+    pub(crate) clients: Vec<ClientNumber>,
+    pub(crate) masters: Nodes,
+    pub(crate) access: Access,
+    pub(crate) hurdle: Hurdle,
+    /// The whole time without contact, of which outages may hide a part.
+    pub(crate) cut: Option<Length>,
+    /// Whether they had not found the masters when the run ended.
+    pub(crate) is_lost: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Hurdle {
+    NoContact,
+    OldAddress,
+    WrongNode,
+    NoAddress,
+    NoConnection,
+    Wait,
+    NoReply,
+    Errors,
+}
+
+/// What other runs, without a known bug, have shown.
+#[derive(Clone, Copy, PartialEq, Debug)]
+#[doc(hidden)]
+pub enum Blame {
+    Cause(Bug),
+    LikeliestCause(Bug),
+    Prolongs { bug: Bug, by_ms: f64 },
+}
+
+/// An outage that no failover has ended, and that no step expects.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Unexpected {
+    pub(crate) shard: NodeNumber,
+    pub(crate) length: Length,
+    pub(crate) why: Unanswered,
+    /// The number of its step, and what that would have to expect.
+    pub(crate) accepted_by: Option<(u32, Accepted)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Unanswered {
+    NoFailover,
+    AfterFailover,
+    /// The master ran, so no failover was due.
+    Refused,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Accepted {
+    Any,
+    Failover,
+    NoFailover,
+}
+
+/// What to do about the cluster. The audit has a drill for each change, in which a run confirms it.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) enum Remedy {
+    NormalFailover,
+    FasterFailover { within_us: u64 },
+    RideOutPause { pause_us: u64 },
+    ThreeZones,
+    ThreeMasters,
+    AddReplica,
+    SeparateReplicas,
+    SeparateMasters,
+    Force(NodeNumber),
+    AllowFailover,
+    KillScript,
+    LowerBusyThreshold,
+    FailOverFirst,
+    FreeDisk,
+    RaiseMaxmemory,
+    SecondReplica,
+    Appendonly,
+    FsyncAlways,
+    LargerBacklog,
+    Repair,
+    WhatHelps,
+}

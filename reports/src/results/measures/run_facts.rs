@@ -1,0 +1,99 @@
+//! All that the answer about one run is made from. JSON has the same in words.
+
+use super::Measures;
+use super::stories::{Moment, Subject, Tale};
+use crate::history::ClientError;
+use crate::results::facts::{Aside, Blame, Impact, Lost, Unexpected};
+use crate::results::words::{Names, paragraph};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RunFacts {
+    pub(crate) names: Names,
+    /// One for each of [`Measures::stories`].
+    pub(crate) tales: Vec<Tale>,
+    /// The events for a run without tales.
+    pub(crate) steps: Vec<Moment>,
+    /// One for each of [`Measures::side_effects`].
+    pub(crate) asides: Vec<Aside>,
+    /// The most frequent first.
+    pub(crate) errors: Vec<(ClientError, u64)>,
+    pub(crate) unexpected: Vec<Unexpected>,
+    /// If a script has caused one of them: whether it returned before that was over.
+    pub(crate) has_script_returned: Option<bool>,
+    /// Whether a replica took over while its master ran a script.
+    pub(crate) has_replaced_script: bool,
+}
+
+impl RunFacts {
+    /// Without those that the story of another outage tells.
+    pub(crate) fn outages(&self) -> impl Iterator<Item = (&Tale, &Impact)> + Clone {
+        let all = self
+            .tales
+            .iter()
+            .filter_map(|tale| Some((tale, tale.impact()?)));
+        all.filter(|(_, impact)| !impact.is_told)
+    }
+
+    /// The first of the longest ones that did not end, or else of all.
+    pub(crate) fn worst_outage(&self) -> Option<(&Tale, &Impact)> {
+        self.outages()
+            .min_by_key(|(_, impact)| std::cmp::Reverse((impact.down.end, impact.down.longest_us)))
+    }
+
+    /// The largest first.
+    pub(crate) fn losses(&self) -> impl Iterator<Item = &Lost> + Clone {
+        self.tales.iter().filter_map(Tale::lost)
+    }
+}
+
+impl Measures {
+    /// `None` in a sweep, and in a result that was read from JSON.
+    pub(crate) fn facts(&self) -> Option<&RunFacts> {
+        self.later().facts.0.as_deref()
+    }
+
+    pub(crate) fn facts_mut(&mut self) -> Option<&mut RunFacts> {
+        self.later_mut().facts.0.as_deref_mut()
+    }
+
+    /// They would be most of a sweep.
+    #[doc(hidden)]
+    pub fn forget_stories(&mut self) {
+        let later = self.later_mut();
+        later.stories = Vec::new();
+        later.facts.0 = None;
+    }
+
+    /// Adds what other runs show to an outage, and to those that share its story. `None` stands for the broken invariant.
+    #[doc(hidden)]
+    pub fn blame_known_bug(&mut self, outage: Option<usize>, blame: Blame) {
+        let later = self.later_mut();
+        let Some(RunFacts { tales, names, .. }) = later.facts.0.as_deref_mut() else {
+            return;
+        };
+        let found =
+            tales
+                .iter_mut()
+                .zip(&mut later.stories)
+                .find(|(tale, _)| match &tale.subject {
+                    Subject::Outage(_, indexes) => {
+                        outage.is_some_and(|index| indexes.contains(&index))
+                    }
+                    Subject::Violation(..) => outage.is_none(),
+                    Subject::Loss(_) => false,
+                });
+        let Some((tale, story)) = found else {
+            return;
+        };
+        tale.blame = Some(blame);
+        *story = tale.story(names);
+        let mut sentences = tale
+            .impact()
+            .map_or_else(Vec::new, |impact| impact.said_with_cause(names));
+        sentences.push(blame.said());
+        for index in story.outages.clone() {
+            self.outages[index].known_bug = Some(blame.bug().name().to_owned());
+            self.outages[index].explanation = paragraph(&sentences);
+        }
+    }
+}

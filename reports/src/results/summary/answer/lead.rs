@@ -1,0 +1,295 @@
+//! The first paragraph: what clients saw, and what was lost.
+
+use std::collections::BTreeSet;
+
+use redrill_sim::checkers::{Invariant, RuleResult};
+use redrill_sim::scenario::{Measure, Statistic};
+
+use super::{Assessment, Episode, Shown};
+use crate::results::facts::{Access, Aside, End, Felt, Impact, Resolution, Scope};
+use crate::results::measures::{Measures, programs};
+use crate::results::summary::explanations::quiet_failovers;
+use crate::results::words::lead::{self, OfRuns};
+use crate::results::words::{Said, losses, rows};
+
+/// Of a run without an outage.
+const MOST_ASIDES: usize = 2;
+
+pub(super) struct Lead {
+    lost: Vec<Said>,
+    felt: Vec<Said>,
+    /// Whether the outage is the news, because only the end of the drill has lost the writes.
+    is_loss_late: bool,
+    /// That nothing was lost, or that we do not know.
+    kept: Option<Said>,
+}
+
+impl Lead {
+    fn in_order(&self) -> [&[Said]; 2] {
+        if self.is_loss_late {
+            [&self.felt, &self.lost]
+        } else {
+            [&self.lost, &self.felt]
+        }
+    }
+
+    pub(super) fn sentences(&self) -> Vec<Said> {
+        let late = self.is_loss_late.then(losses::by_last_restart);
+        self.in_order()
+            .into_iter()
+            .flatten()
+            .chain(&late)
+            .chain(&self.kept)
+            .cloned()
+            .collect()
+    }
+
+    pub(super) fn gist(&self) -> Vec<Said> {
+        let firsts = self.in_order().into_iter().filter_map(<[Said]>::first);
+        firsts.chain(&self.kept).take(2).cloned().collect()
+    }
+}
+
+impl<'a> Assessment<'a> {
+    pub(super) fn program(&self) -> Option<(Said, Vec<String>)> {
+        let worst = programs::worst(self.measures().flat_map(|run| &run.programs));
+        let of_script = self.unmeasured_error().map(programs::saved_headline);
+        let (sentence, output) = of_script.or_else(|| worst?.headline())?;
+        Some((
+            Said::quote(sentence),
+            output.into_iter().map(str::to_owned).collect(),
+        ))
+    }
+
+    pub(super) fn lead(&self, shown: Option<Shown<'a>>, episode: &Episode<'_>) -> Lead {
+        let felt = match (shown, self.runs.len()) {
+            (Some(shown), 1) => self.of_one_run(shown, episode),
+            (Some(shown), _) => self.of_runs(shown),
+            // A result from a file has its facts only as sentences.
+            (None, _) => self
+                .explanations()
+                .into_iter()
+                .take(1)
+                .map(|line| Said::quote(line.text))
+                .collect(),
+        };
+        let mut losses = self
+            .shown_runs()
+            .flat_map(|run| run.facts.losses())
+            .peekable();
+        let is_loss_late = losses.peek().is_some() && losses.all(|lost| lost.is_by_last_restart);
+        Lead {
+            lost: self.lost(),
+            felt,
+            is_loss_late,
+            kept: self.kept(),
+        }
+    }
+
+    fn of_one_run(&self, run: Shown<'_>, episode: &Episode<'_>) -> Vec<Said> {
+        let names = &run.facts.names;
+        let mut told: Vec<&Impact> = episode.outages().collect();
+        told.dedup_by(|later, worse| later.down.scope == worse.down.scope);
+        if told.is_empty() {
+            return self.without_outage(run);
+        }
+        let mut all: Vec<Said> = Vec::new();
+        for said in told.iter().flat_map(|impact| impact.said(names)) {
+            if !all.contains(&said) {
+                all.push(said);
+            }
+        }
+        let untold = run
+            .facts
+            .outages()
+            .filter(|(_, impact)| !told.iter().any(|other| std::ptr::eq(*other, *impact)));
+        let longest_us = untold
+            .clone()
+            .map(|(_, impact)| impact.down.longest_us)
+            .max();
+        all.extend(longest_us.map(|longest_us| lead::more_outages(untold.count(), longest_us)));
+        all.extend(quiet_failovers(run.measures).take(MOST_ASIDES));
+        all
+    }
+
+    fn without_outage(&self, run: Shown<'_>) -> Vec<Said> {
+        let mut all = Vec::new();
+        if self.runs.len() == 1 {
+            all.extend(in_lead(run).flat_map(|aside| aside.said(&run.facts.names)));
+        }
+        if all.is_empty() {
+            let [total, ok] = [
+                |run: &Measures| run.operations.total,
+                |run: &Measures| run.operations.ok,
+            ]
+            .map(|count| self.measures().map(count).sum::<u64>());
+            all.push(match total - ok {
+                0 => lead::no_failed_command(total),
+                failed if self.runs.len() > 1 => rows::failed_commands(failed, total, &[]),
+                _ => run.failed_commands(),
+            });
+        }
+        let longest = self.statistic(Measure::CoverageGap, Statistic::Max);
+        all.extend(
+            (longest.value > 0.0 && !longest.at_least)
+                .then(|| lead::short_pause((longest.value * 1000.0) as u64)),
+        );
+        let failovers = self.statistic(Measure::Failovers, Statistic::Count);
+        match &run.measures.failovers[..] {
+            [one] if self.runs.len() == 1 => {
+                all.push(lead::replaced(&one.promoted, &one.node, !one.is_false))
+            }
+            _ if failovers.at_least => {}
+            _ => all.push(lead::failovers(failovers.value as u64)),
+        }
+        all
+    }
+
+    fn of_runs(&self, shown: Shown<'_>) -> Vec<Said> {
+        let worst: Vec<&Impact> = self
+            .shown_runs()
+            .filter_map(|run| Some(run.facts.worst_outage()?.1))
+            .collect();
+        let Some(first) = worst.first() else {
+            return self.without_outage(shown);
+        };
+        let count =
+            |has: fn(&Impact) -> bool| worst.iter().filter(|impact| has(impact)).count() as u64;
+        let felt = if worst.iter().all(|impact| impact.felt == first.felt) {
+            Some(first.felt)
+        } else {
+            let writes_failed =
+                count(|impact| matches!(impact.felt, Felt::Failed(Access::All | Access::Writes)));
+            (writes_failed == worst.len() as u64).then_some(Felt::Failed(Access::Writes))
+        };
+        let scope = if worst
+            .iter()
+            .all(|impact| impact.down.scope == first.down.scope)
+        {
+            Some(first.down.scope.clone())
+        } else {
+            worst
+                .iter()
+                .all(|impact| impact.down.scope.is_one_shard())
+                .then_some(Scope::AnyOne)
+        };
+        let of_runs = OfRuns {
+            runs: worst.len() as u64,
+            all_runs: self.runs.len() as u64,
+            scope,
+            felt,
+            shortest_us: worst
+                .iter()
+                .map(|impact| impact.down.longest_us)
+                .fold(u64::MAX, u64::min),
+            longest_us: worst
+                .iter()
+                .map(|impact| impact.down.longest_us)
+                .fold(0, u64::max),
+            unfinished: count(|impact| impact.down.end != End::Recovered),
+            without_failover: count(|impact| {
+                matches!(
+                    impact.resolution,
+                    Some(Resolution::NoFailover | Resolution::BackSoon(_))
+                )
+            }),
+        };
+        of_runs.said(&shown.facts.names)
+    }
+
+    pub(super) fn has_lost_data(&self) -> bool {
+        self.measures()
+            .any(|run| run.lost_acked_writes > 0 || !run.lost_shards.is_empty())
+    }
+
+    fn lost(&self) -> Vec<Said> {
+        let lost = self.statistic(Measure::LostAckedWrites, Statistic::Count);
+        let mut all = Vec::new();
+        if self.runs.len() == 1 {
+            let shards: Vec<&str> = self.measures().flat_map(emptied_shards).collect();
+            all.extend((!shards.is_empty()).then(|| losses::all_keys(&shards)));
+            all.extend((lost.value > 0.0).then(|| losses::count(lost.value as u64, lost.at_least)));
+            return all;
+        }
+        let runs = self.runs.len() as u64;
+        let emptied = self
+            .measures()
+            .filter(|run| !emptied_shards(run).is_empty())
+            .count() as u64;
+        all.extend((emptied > 0).then(|| losses::all_keys_in_runs(emptied, runs)));
+        let losing = self
+            .measures()
+            .map(|run| run.lost_acked_writes)
+            .filter(|writes| *writes > 0);
+        all.extend(
+            losing
+                .clone()
+                .max()
+                .map(|most| match losing.count() as u64 {
+                    count if count == emptied => losses::at_most(most),
+                    count => losses::in_runs(count, runs, most),
+                }),
+        );
+        all
+    }
+
+    /// A broken check of the data says more than the count of lost writes.
+    fn kept(&self) -> Option<Said> {
+        let is_broken = |code| self.result(code) == Some(RuleResult::Broken);
+        if self.has_lost_data() || is_broken(Invariant::D) || self.measures().next().is_none() {
+            return None;
+        }
+        if self
+            .statistic(Measure::LostAckedWrites, Statistic::Count)
+            .at_least
+        {
+            let why = self
+                .measures()
+                .find_map(|run| run.lower_bounds.get(&Measure::LostAckedWrites));
+            return Some(losses::unknown(
+                why.map_or("a run was aborted", String::as_str),
+            ));
+        }
+        let has_unchecked = self
+            .measures()
+            .any(|run| run.later().unchecked_writes.is_some());
+        Some(if has_unchecked {
+            losses::nothing_of_clients()
+        } else {
+            losses::nothing()
+        })
+    }
+}
+
+/// What only clients have felt is the answer for a run without an outage.
+pub(super) fn in_lead(run: Shown<'_>) -> impl Iterator<Item = &Aside> {
+    let has_outage = run.facts.worst_outage().is_some();
+    stranded(run).filter(move |_| !has_outage)
+}
+
+/// A client that is cut off fails again after each failover. That is still one cut.
+pub(super) fn stranded(run: Shown<'_>) -> impl Iterator<Item = &Aside> {
+    let mut cuts = Vec::new();
+    let is_new = move |aside: &&Aside| {
+        aside.stranded().is_some_and(|stranded| {
+            let cut = stranded.cut.map(|cut| (stranded.clients.clone(), cut));
+            let is_new = cut.is_none() || !cuts.contains(&cut);
+            cuts.push(cut);
+            is_new
+        })
+    };
+    run.facts.asides.iter().filter(is_new).take(MOST_ASIDES)
+}
+
+fn emptied_shards(run: &Measures) -> BTreeSet<&str> {
+    let of_losses = run.facts().into_iter().flat_map(|facts| {
+        facts
+            .losses()
+            .filter_map(|lost| Some(facts.names.node(lost.emptied?)))
+    });
+    run.lost_shards
+        .iter()
+        .map(String::as_str)
+        .chain(of_losses)
+        .collect()
+}

@@ -1,0 +1,185 @@
+//! The last paragraph: why the drill has passed, or has not.
+
+use std::collections::BTreeSet;
+
+use redrill_sim::checkers::Invariant;
+use redrill_sim::scenario::{AnyMeasure, Statistic};
+use tiny_sort::stable::sort_by_key;
+
+use super::{Assessment, Shown};
+use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
+use crate::results::measures::{Measures, Subject};
+use crate::results::summary::failures::{misses_too, why_undecided};
+use crate::results::summary::{Issue, RunSummary, measured};
+use crate::results::words::{Said, verdict};
+
+/// Of the kinds of issues.
+const MOST: usize = 4;
+
+impl Assessment<'_> {
+    pub(super) fn verdict(&self) -> Vec<Said> {
+        let mut issues: Vec<Issue<'_>> = self
+            .issues
+            .iter()
+            .copied()
+            .chain(self.unmet.iter().map(Issue::Limit))
+            .collect();
+        if issues.is_empty() {
+            return self.passed();
+        }
+        sort_by_key(&mut issues, |issue| issue.key());
+        issues.dedup_by_key(|issue| issue.key());
+        let mut all: Vec<Said> = Vec::new();
+        for said in issues
+            .into_iter()
+            .take(MOST)
+            .flat_map(|issue| self.of_issue(issue))
+        {
+            if !all.contains(&said) {
+                all.push(said);
+            }
+        }
+        let met = self.limits - self.unmet.len();
+        all.extend((met > 0 && !self.unmet.is_empty()).then(|| verdict::other_limits(met)));
+        all
+    }
+
+    /// If that is the worst issue.
+    pub(super) fn failed_code(&self) -> Option<Said> {
+        matches!(self.worst(), Some(Issue::ProgramFailed(_)))
+            .then(|| verdict::code_failed(self.unmeasured_error().is_none()))
+    }
+
+    fn passed(&self) -> Vec<Said> {
+        let mut all = vec![if self.has_lost_data() {
+            verdict::passed_with_loss(self.limits_losses)
+        } else {
+            verdict::passed(self.limits)
+        }];
+        all.extend(
+            self.measures()
+                .any(Measures::has_lost_clients)
+                .then(verdict::lost_clients),
+        );
+        let is_cut_short = self
+            .measures()
+            .flat_map(|run| &run.programs)
+            .any(|program| program.cut_short);
+        all.extend(is_cut_short.then(verdict::no_verdict_of_program));
+        all
+    }
+
+    fn of_issue(&self, issue: Issue<'_>) -> Vec<Said> {
+        let runs = self
+            .runs
+            .iter()
+            .copied()
+            .filter(|run| run.issues().iter().any(|own| own.key() == issue.key()));
+        let runs: Vec<&RunSummary> = runs.collect();
+        let mut all = match issue {
+            Issue::Broken(rule)
+                if rule.code == Invariant::C && runs.iter().all(|run| run.is_down()) =>
+            {
+                vec![verdict::not_recovered()]
+            }
+            Issue::Broken(rule) => vec![verdict::broken(
+                rule.code,
+                runs.first()
+                    .and_then(|run| own_words(run))
+                    .unwrap_or(&rule.words),
+            )],
+            Issue::NotRecovered => vec![verdict::not_recovered()],
+            Issue::RefusedReplica => vec![verdict::refused_replica()],
+            Issue::ProgramFailed(_) => {
+                vec![verdict::code_failed(self.unmeasured_error().is_none())]
+            }
+            Issue::UnexpectedOutage(_) if runs.iter().all(|run| run.is_down()) => {
+                return Vec::new();
+            }
+            Issue::UnexpectedOutage(words) => self
+                .unexpected()
+                .unwrap_or_else(|| vec![Said::quote(format!("The {words}."))]),
+            Issue::Step(step, number) => vec![verdict::missed_step(step, number)],
+            Issue::Limit(limit) => vec![self.of_limit(limit)],
+            Issue::Interrupted => vec![verdict::interrupted(self.runs.len())],
+            Issue::NotJudged(_) => {
+                let reasons: BTreeSet<&str> = runs
+                    .first()
+                    .iter()
+                    .flat_map(|run| run.unknowns.iter().chain(&run.error))
+                    .filter_map(|why| why.lines().next())
+                    .collect();
+                reasons
+                    .into_iter()
+                    .take(MOST)
+                    .map(verdict::not_judged)
+                    .collect()
+            }
+        };
+        let is_rare = (1..self.runs.len()).contains(&runs.len());
+        all.splice(
+            all.len().min(1)..all.len().min(1),
+            is_rare.then(|| verdict::in_runs(runs.len() as u64, self.runs.len() as u64)),
+        );
+        all
+    }
+
+    /// `None` for a result from a file.
+    fn unexpected(&self) -> Option<Vec<Said>> {
+        let outages: Vec<_> = self
+            .shown_runs()
+            .flat_map(|run| &run.facts.unexpected)
+            .collect();
+        let mut all = verdict::unexpected(&outages, &self.shown_runs().next()?.facts.names);
+        let of_script = self
+            .shown_runs()
+            .filter_map(|run| run.facts.has_script_returned)
+            .max();
+        all.extend(
+            of_script
+                .map(verdict::for_script)
+                .or_else(|| verdict::how_to_expect(&outages)),
+        );
+        Some(all)
+    }
+
+    fn of_limit(&self, limit: &EvaluatedExpectation<AnyMeasure>) -> Said {
+        if limit.outcome == ExpectationOutcome::NotEnoughData {
+            let without_values = limit.measured.is_none().then_some("there are no values");
+            let why = limit.why_incomplete.as_deref().or(without_values);
+            return verdict::undecided_limit(
+                &limit.text,
+                why.unwrap_or(why_undecided(limit.measure)),
+            );
+        }
+        let samples = self
+            .measures()
+            .filter_map(|run| run.later().limited.get(&limit.text));
+        let highest = samples.max_by(|one, other| one.highest().total_cmp(&other.highest()));
+        let subject = highest
+            .map(|sample| sample.subject.suffix())
+            .filter(|suffix| !limit.text.ends_with(suffix));
+        let value = measured(limit) + &subject.unwrap_or_default();
+        let runs = self
+            .runs
+            .iter()
+            .filter(|run| misses_too(run, limit))
+            .count() as u64;
+        if self.runs.len() > 1
+            && runs > 0
+            && matches!(limit.statistic, Statistic::Min | Statistic::Max)
+        {
+            verdict::missed_limit_in_runs(&limit.text, &value, runs, self.runs.len() as u64)
+        } else {
+            verdict::missed_limit(&limit.text, &value)
+        }
+    }
+}
+
+/// Those of the checker. The released ones also have the known bug, which the answer names above.
+fn own_words(run: &RunSummary) -> Option<&String> {
+    let Subject::Violation(_, words) = &Shown::of(run)?.facts.tales.first()?.subject else {
+        return None;
+    };
+    Some(words)
+}

@@ -1,0 +1,94 @@
+//! All sentences about a run. Each is written whole, in one [`say!`].
+//!
+//! A test reads these files, and fails unless `scenarios/tests/sentences/all.txt` has an example of each from a real run.
+//! Events are in the present tense, and everything else is in the past.
+
+/// Like `format!`, for one or more whole sentences.
+macro_rules! say {
+    ($template:literal $(, $argument:expr)* $(,)?) => {
+        $crate::results::words::Said { text: format!($template $(, $argument)*) }
+    };
+}
+
+mod events;
+mod faults;
+pub(crate) mod lead;
+pub(crate) mod losses;
+mod names;
+mod obstacles;
+pub(crate) mod rows;
+pub(crate) mod troubles;
+pub(crate) mod verdict;
+
+pub(crate) use self::names::{Names, list};
+use crate::history::Length;
+use crate::text::span;
+
+/// A sentence, or a few that belong together.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[doc(hidden)]
+pub struct Said {
+    pub text: String,
+}
+
+impl Said {
+    /// The words of a program, a checker or a saved result.
+    pub(crate) fn quote(text: impl Into<String>) -> Self {
+        Self { text: text.into() }
+    }
+}
+
+pub(crate) fn paragraph<'s>(sentences: impl IntoIterator<Item = &'s Said>) -> String {
+    let texts: Vec<&str> = sentences
+        .into_iter()
+        .map(|said| said.text.as_str())
+        .collect();
+    texts.join(" ")
+}
+
+/// `40 ms`, `0.4 s`, `7.0 s`, `62 s`
+pub(crate) fn time(us: u64) -> String {
+    let seconds = us as f64 / 1e6;
+    match us {
+        0..95_000 => format!("{} ms", (us + 500).max(1000) / 1000),
+        95_000..9_950_000 => format!("{seconds:.1} s"),
+        _ => format!("{seconds:.0} s"),
+    }
+}
+
+/// A time that somebody has chosen: `5 s`, `2.5 s`.
+fn exact_time(us: u64) -> String {
+    format!("{} s", us as f64 / 1e6)
+}
+
+/// `6.5 to 8.8 s`
+fn times(shortest_us: u64, longest_us: u64) -> String {
+    let [shortest, longest] = [shortest_us, longest_us].map(time);
+    if shortest == longest {
+        longest
+    } else {
+        span(&shortest, " to ", &longest)
+    }
+}
+
+/// It follows "for".
+fn length(length: Length) -> String {
+    if length.is_lower_bound {
+        "the rest of the drill".to_owned()
+    } else {
+        time(length.us)
+    }
+}
+
+const fn was(count: u64) -> &'static str {
+    if count == 1 { "was" } else { "were" }
+}
+
+/// The time of an event, since the cluster had formed.
+pub(crate) fn clock(at_ms: f64) -> String {
+    format!("{:.1} s", at_ms / 1000.0)
+}
+
+pub(crate) fn time_column(time: &str) -> String {
+    format!("{time:>8}  ")
+}
