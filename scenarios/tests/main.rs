@@ -30,6 +30,7 @@ mod released;
 mod replay;
 mod scripts;
 mod searches;
+mod sentences;
 mod shutdowns;
 mod simulation;
 mod stale_reads;
