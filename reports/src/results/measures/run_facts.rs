@@ -64,7 +64,8 @@ impl Measures {
         later.facts.0 = None;
     }
 
-    /// Adds what other runs show to an outage, and to those that share its story. `None` stands for the broken invariant.
+    /// Names a known Redis bug as the cause of an outage, and of the other outages in its story.
+    /// If `outage` is `None`, it names the bug as the cause of the broken invariant.
     #[doc(hidden)]
     pub fn blame_known_bug(&mut self, outage: Option<usize>, blame: Blame) {
         let later = self.later_mut();
