@@ -266,8 +266,10 @@ impl History<'_> {
         self.forgetful(absence.node, span)
             .map(Obstacle::Forgotten)
             .or_else(|| {
+                if !is_forced {
+                    return None;
+                }
                 self.lasting_bars(absence.node, [winner].into_iter(), span)
-                    .filter(|_| is_forced)
             })
             .or(quorum)
             .or_else(|| self.slow_voters(absence.node, span))

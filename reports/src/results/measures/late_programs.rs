@@ -27,7 +27,7 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
     sort_by_key(&mut outages, |it| std::cmp::Reverse(it.span.length_us()));
     let mut found = Vec::new();
     let clients = (0..).zip(&model.header().clients);
-    for (client, _) in clients.filter(|it| it.1.is_program) {
+    for (client, _) in clients.filter(|(_, info)| info.is_program) {
         found.extend(held_while_served(history, client));
         let successes = successes(records, client);
         let end_us = times.load_end_us().min(ended_us(records, client));

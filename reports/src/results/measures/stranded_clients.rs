@@ -265,7 +265,9 @@ impl<'a> StrandedClients<'a> {
         let mut all: Vec<Failures> = all
             .filter(|it| it.count >= MIN_FAILURES && it.to_us - it.from_us >= NOTABLE_US)
             .collect();
-        sort_by_key(&mut all, |it| (it.hurdle, it.is_lost(times), it.from_us));
+        sort_by_key(&mut all, |failures| {
+            (failures.hurdle, failures.is_lost(times), failures.from_us)
+        });
         let groups = all.chunk_by(|one, next| {
             (one.hurdle, one.is_lost(times)) == (next.hurdle, next.is_lost(times))
                 && next.from_us <= one.to_us
@@ -312,14 +314,19 @@ fn aside(
     let clients: BTreeSet<ClientNumber> = group.iter().map(|failures| failures.client).collect();
     let masters: BTreeSet<NodeNumber> = group.iter().map(|failures| failures.master).collect();
     let host = (history.trace.header.nodes.len() as u16).saturating_add(longest.client);
-    let own_cuts = cuts
-        .get(&(host, longest.master))
-        .filter(|_| longest.hurdle == Hurdle::NoContact);
+    let own_cuts = if longest.hurdle == Hurdle::NoContact {
+        cuts.get(&(host, longest.master))
+    } else {
+        None
+    };
     let mut own_cuts = own_cuts
         .into_iter()
         .flatten()
         .filter(|cut| cut.overlaps(span));
-    let cut = own_cuts.next().filter(|_| own_cuts.next().is_none());
+    let cut = match (own_cuts.next(), own_cuts.next()) {
+        (Some(only), None) => Some(only),
+        _ => None,
+    };
     let stranded = Stranded {
         clients: clients.into_iter().collect(),
         masters: masters.into_iter().collect(),

@@ -10,8 +10,10 @@ impl<'a> Assessment<'a> {
     /// Of a single run. Several runs have only [`Self::explanations`].
     #[must_use]
     pub fn stories(&self) -> Vec<&'a Story> {
-        let runs = self.measures().filter(|_| self.runs.len() == 1);
-        let all = runs.flat_map(|run| {
+        if self.runs.len() != 1 {
+            return Vec::new();
+        }
+        let all = self.measures().flat_map(|run| {
             let is_told = |index: usize| {
                 run.facts()
                     .and_then(|facts| facts.tales.get(index)?.impact())

@@ -41,9 +41,11 @@ pub(super) fn unexpected_outages(
             shard: outage.shard,
             length: outage.length,
             why,
-            accepted_by: step
-                .filter(|_| !stays_down)
-                .map(|step| (numbers.of(step), accepted(history, outage, step, &numbers))),
+            accepted_by: if stays_down {
+                None
+            } else {
+                step.map(|step| (numbers.of(step), accepted(history, outage, step, &numbers)))
+            },
         })
     });
     unexpected.collect()

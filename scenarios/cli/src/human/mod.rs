@@ -56,7 +56,9 @@ pub(crate) fn print(results: &Summary, context: &Context<'_>, arguments: ViewArg
 
 pub(crate) fn summary(summary: &Summary, context: &Context<'_>, view: View) -> String {
     let mut answer = summary.answer(context.asker);
-    if let Some(command) = context.lab.as_ref().filter(|_| view.details) {
+    if view.details
+        && let Some(command) = &context.lab
+    {
         answer.add_line(Label::Lab, command.clone());
     }
     let report = context

@@ -217,7 +217,11 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         .iter()
         .flat_map(|why| without_way(imported, why.clone()));
     // The operator will start them when the repairs are done.
-    let save = node_down::save_outdated(imported).filter(|_| !way.saves_outdated);
+    let save = if way.saves_outdated {
+        None
+    } else {
+        node_down::save_outdated(imported)
+    };
     failure
         .chain(save)
         .chain(own.into_iter().flatten())

@@ -29,12 +29,16 @@ impl Group<'_> {
                     .map(|course| self.felt_span(course.outage).length_us()),
             ),
             felt,
-            reads: self
-                .reads(span)
-                .filter(|_| felt == Felt::Failed(Access::Writes)),
-            longer_gap: gap
-                .filter(is_longer)
-                .filter(|_| matches!(felt, Felt::Failed(_) | Felt::Waited)),
+            reads: if felt == Felt::Failed(Access::Writes) {
+                self.reads(span)
+            } else {
+                None
+            },
+            longer_gap: if matches!(felt, Felt::Failed(_) | Felt::Waited) {
+                gap.filter(is_longer)
+            } else {
+                None
+            },
             others: self.others(),
             others_serve_reads: self.others_serve_reads(),
             resolution: self.resolution(),

@@ -105,7 +105,7 @@ impl<'a> Group<'a> {
                 ))
             })
             .collect();
-        if let Some(index) = log.change(last.main.node, end_us).filter(|_| is_over) {
+        if is_over && let Some(index) = log.change(last.main.node, end_us) {
             moments.extend(
                 self.last_wait(log, last)
                     .map(|fact| log.moment(index, Kind::End, &[last.main.node], fact)),
@@ -138,10 +138,10 @@ impl<'a> Group<'a> {
             else {
                 return None;
             };
-            self.history
-                .model
-                .number(node)
-                .filter(|_| record.at_us > back_us + NOTABLE_US)
+            if record.at_us <= back_us + NOTABLE_US {
+                return None;
+            }
+            self.history.model.number(node)
         });
         let for_us = self.history.nodes.timeout_us(end_us).min(LONGEST_REJOIN_US);
         let was_in_minority = last

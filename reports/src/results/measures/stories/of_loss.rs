@@ -195,9 +195,10 @@ impl<'a> Loss<'a> {
 
     /// The absence after which a master continued without them.
     fn restart(&self) -> Option<&Absence> {
-        let (_, absence) = self
-            .crash()
-            .filter(|_| self.first.cause == LossCause::NotPersisted && self.failover().is_none())?;
+        if self.first.cause != LossCause::NotPersisted || self.failover().is_some() {
+            return None;
+        }
+        let (_, absence) = self.crash()?;
         absence.span.has_ended().then_some(absence)
     }
 
@@ -325,11 +326,8 @@ impl<'a> Loss<'a> {
             .into_iter()
             .collect();
         moments.extend(self.lack(lost));
-        let survivor = self
-            .failover()
-            .filter(|_| self.crash().is_none())
-            .zip(self.last.node);
-        if let Some((failover, master)) = survivor
+        if self.crash().is_none()
+            && let Some((failover, master)) = self.failover().zip(self.last.node)
             && let Some(demotion) = log.demotion(master, failover.promotion.at_us)
         {
             moments.push(log.moment(

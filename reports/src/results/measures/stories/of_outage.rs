@@ -125,23 +125,24 @@ impl Group<'_> {
         let alone = absence
             .span
             .until(self.first.ending_us(self.history).saturating_sub(1));
-        let starts = absence
-            .replicas
-            .iter()
-            .filter(|_| !absence.is_cut_off)
-            .filter_map(|&replica| {
-                let index = log.start(replica, alone)?;
-                let before = self
-                    .history
-                    .nodes
-                    .absence_at(replica, log.record(index).at_us.saturating_sub(1));
-                let fact = ReplicaFact::StartsAlone {
-                    master: absence.node,
-                };
-                before
-                    .is_none_or(|own| !own.is_displaced)
-                    .then(|| log.of_replica(index, Kind::Replicas, replica, fact))
-            });
+        let replicas = if absence.is_cut_off {
+            &[]
+        } else {
+            &absence.replicas[..]
+        };
+        let starts = replicas.iter().filter_map(|&replica| {
+            let index = log.start(replica, alone)?;
+            let before = self
+                .history
+                .nodes
+                .absence_at(replica, log.record(index).at_us.saturating_sub(1));
+            let fact = ReplicaFact::StartsAlone {
+                master: absence.node,
+            };
+            before
+                .is_none_or(|own| !own.is_displaced)
+                .then(|| log.of_replica(index, Kind::Replicas, replica, fact))
+        });
         moments.extend(starts.take(replicas::MOST_TOLD));
         moments
     }
@@ -237,10 +238,10 @@ impl Group<'_> {
             .map(|failover| &failover.promotion)
         {
             moments.extend(log.promotion(won.node, won.at_us));
-            let demotion = won
-                .master
-                .filter(|_| self.all.len() == 1)
-                .and_then(|master| log.demotion(master, won.at_us));
+            let demotion = match won.master {
+                Some(master) if self.all.len() == 1 => log.demotion(master, won.at_us),
+                _ => None,
+            };
             moments.extend(
                 demotion.filter(|moment| {
                     log.record(moment.record).at_us < self.history.times.healed_us()

@@ -87,9 +87,10 @@ pub(super) fn outrun_backlog(
             ..
         } = record.event
         {
-            asked = from
-                .filter(|_| span.contains(record.at_us))
-                .map(|(id, offset)| (index, id, offset));
+            asked = match from {
+                Some((id, offset)) if span.contains(record.at_us) => Some((index, id, offset)),
+                _ => None,
+            };
         } else if let Event::Node {
             fact: Fact::FullResyncDone { id, offset, .. },
             ..

@@ -45,7 +45,11 @@ impl<'a> Episode<'a> {
             .tales
             .iter()
             .find(|tale| matches!(tale.subject, Subject::Violation(..)));
-        let told = violation.filter(|_| !run.summary.is_down());
+        let told = if run.summary.is_down() {
+            None
+        } else {
+            violation
+        };
         let moments = tales
             .iter()
             .copied()

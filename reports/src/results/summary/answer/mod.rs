@@ -167,7 +167,11 @@ impl<'a> Assessment<'a> {
             let each = lines(&episode.moments).map(|line| Events::of(line, &shown.facts.names));
             each.collect()
         });
-        let heading = example.filter(|_| self.runs.len() > 1 && !events.is_empty());
+        let heading = if self.runs.len() > 1 && !events.is_empty() {
+            example
+        } else {
+            None
+        };
         let mut answer = Answer {
             program,
             output: output.unwrap_or_default(),
