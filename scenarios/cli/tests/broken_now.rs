@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use crate::passwords::files;
 use crate::support::installed::needs;
 use crate::support::served::Served;
-use crate::support::{assert_passes_shellcheck, redrill};
+use crate::support::{assert_passes_shellcheck, one_line, redrill};
 
 const SCRIPT: &str = "redrill-out/incident/repair-1.sh";
 
@@ -271,7 +271,7 @@ fn an_open_slot_is_the_cause_if_the_cluster_stays_down_after_a_replica_took_over
         &["check", "paste.txt", "--engine", "redis-7.0"],
     )
     .out;
-    let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = one_line(&out);
     assert!(
         words.contains("still imports slot 7") && !words.contains("no replica of it"),
         "{out}"

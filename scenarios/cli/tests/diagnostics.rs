@@ -6,7 +6,7 @@ use redrill::Drill;
 use redrill::reports::diagnostics::Diagnostic;
 
 use crate::advice::{AOF, APART, ONE_EACH, Place, cluster};
-use crate::support::sample;
+use crate::support::{one_line, sample};
 
 fn codes<'a>(all: impl IntoIterator<Item = &'a Diagnostic>) -> Vec<String> {
     all.into_iter()
@@ -97,7 +97,7 @@ fn a_result_with_a_plan_and_open_questions_fits_a_screen_and_keeps_its_warnings(
         "{out}"
     );
     assert!(lines[3].starts_with("problem[shard-on-one-host]"), "{out}");
-    let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    let words = one_line(&out);
     for part in [
         "Do not edit redis.conf first",
         "can lose a whole shard",

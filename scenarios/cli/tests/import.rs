@@ -1,7 +1,7 @@
 //! `redrill import` reads what people paste, and creates drills that check and run accept.
 
 use crate::support::served::Served;
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use redrill::sim::scenario::{NodeSpec, Scenario, StepExpectation};
 
 /// A cluster of three masters and three replicas.
@@ -672,10 +672,7 @@ fn check_shows_what_the_cluster_survives() {
             table.lines().all(|line| line.chars().count() <= 80),
             "{table}"
         );
-        table
-            .lines()
-            .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))
-            .collect()
+        table.lines().map(|line| one_line(line)).collect()
     };
     let found = rows(&[]);
     for row in [

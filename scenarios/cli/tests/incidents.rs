@@ -5,7 +5,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 
 /// Clients could not write for 7.08 s.
 const KILLED: &str = "kill-redis-7.4";
@@ -47,7 +47,7 @@ fn assert_against(folder: &TempDir, options: &str, code: i32, wanted: &[&str]) -
     };
     let command = format!("incident logs --details --out out{seeds} --against {options}");
     let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
-    let text = Vec::from_iter(done.out.split_whitespace()).join(" ");
+    let text = one_line(&done.out);
     for wanted in wanted {
         assert!(text.contains(wanted), "no {wanted:?} in:\n{}", done.out);
     }
@@ -210,7 +210,7 @@ fn explained(logs: &[String]) -> String {
         fs::write(folder.path().join(format!("n{number}.log")), log).unwrap();
     }
     let done = redrill(folder.path(), &["incident", ".", "--details"]);
-    Vec::from_iter(done.out.split_whitespace()).join(" ")
+    one_line(&done.out)
 }
 
 fn line(role: char, second: u8, text: &str) -> String {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use redrill::reports::diagnostics::naming::{Identity, is_name_of_role, name_all};
 
-use crate::support::{assert_passes_shellcheck, redrill};
+use crate::support::{assert_passes_shellcheck, one_line, redrill};
 
 struct Folder(tempfile::TempDir);
 
@@ -69,7 +69,7 @@ fn before_promotion() -> String {
 /// Wherever the lines break.
 #[track_caller]
 fn assert_has(text: &str, parts: &[&str]) {
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let line = one_line(text);
     for part in parts {
         assert!(line.contains(part), "`{part}` is not in {text}");
     }

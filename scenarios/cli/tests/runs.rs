@@ -1,6 +1,6 @@
 //! Runs `redrill run` and `redrill replay` as a user does.
 
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use redrill::reports::summary::Summary;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -230,7 +230,7 @@ fn a_missed_expectation_is_exit_100_with_the_command_to_reproduce_it() {
 fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
     let printed = |drill: &str| {
         let done = redrill(folder_with(drill).path(), &["run", "kill.toml"]);
-        done.out.split_whitespace().collect::<Vec<_>>().join(" ")
+        one_line(&done.out)
     };
     let split = KILL.replace(
         "crash = \"m1\"\nrestart-after",

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -40,7 +40,7 @@ fn json(folder: &TempDir, name: &str) -> Value {
 
 #[track_caller]
 fn assert_says(text: &str, parts: &[&str]) {
-    let flat = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let flat = one_line(text);
     for part in parts {
         assert!(flat.contains(part), "no `{part}` in:\n{text}");
     }

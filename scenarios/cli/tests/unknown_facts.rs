@@ -1,6 +1,6 @@
 //! What a rehearsal says if the next start differs from what runs, or if a fact is unknown.
 
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 
 const AOF: &str = "config = { cluster-node-timeout = 2000, appendonly = 'yes' }\n";
 const UNKNOWN_AOF: &str = "config = { cluster-node-timeout = 2000, appendonly = 'unknown' }\n";
@@ -11,7 +11,7 @@ fn rehearse(cluster: &str, options: &str) -> Done {
     std::fs::write(folder.path().join("mine.toml"), cluster).unwrap();
     let command = format!("rehearse mine.toml --seeds 1 --no-plan --details {options}");
     let mut done = redrill(folder.path(), &Vec::from_iter(command.split_whitespace()));
-    done.out = Vec::from_iter(done.out.split_whitespace()).join(" ");
+    done.out = one_line(&done.out);
     done
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::support::one_line;
 use serde_json::Value;
 
 const SEVERITIES: [&str; 6] = ["down", "outage", "problem", "warning", "question", "note"];
@@ -35,7 +36,7 @@ impl Said {
         let labels = text.split([' ', '\n', ':', '<', '>']).filter(is_label);
         Self {
             labels: labels.map(str::to_owned).collect(),
-            text: text.split_whitespace().collect::<Vec<_>>().join(" "),
+            text: one_line(text),
         }
     }
 

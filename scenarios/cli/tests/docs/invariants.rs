@@ -2,16 +2,11 @@
 //! advice helps.
 
 use crate::docs::root;
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
 
 fn page() -> String {
     std::fs::read_to_string(root().join("docs/reference/invariants.md")).unwrap()
-}
-
-/// A text without its line breaks.
-fn flat(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// The code blocks of a language.
@@ -38,7 +33,7 @@ fn run(drill: &str, options: &[&str]) -> String {
         &[&["run", "drill.toml", "--seeds", "1", "--details"], options].concat(),
     );
     assert!([0, 102].contains(&done.code), "{}", done.err);
-    flat(&done.out)
+    one_line(&done.out)
 }
 
 fn lost_writes(printed: &str) -> u64 {
@@ -50,8 +45,8 @@ fn lost_writes(printed: &str) -> u64 {
 #[test]
 fn the_page_has_every_rule_and_every_cause_that_redrill_allows() {
     for invariant in Invariant::ALL {
-        let section = flat(&explained(invariant.name()));
-        assert_eq!(section, flat(&explained(invariant.label())));
+        let section = one_line(&explained(invariant.name()));
+        assert_eq!(section, one_line(&explained(invariant.label())));
         let rule = format!("Rule: {}.", invariant.rule());
         assert!(section.contains(&rule), "{invariant}: {section}");
     }
@@ -72,9 +67,9 @@ fn a_section_fits_a_terminal_and_has_no_markup() {
         assert!(text.lines().all(|it| it.chars().count() <= 80), "{text}");
         assert!(!text.contains("```") && !text.contains("]("), "{text}");
     }
-    let recovery = flat(&explained("recovery"));
+    let recovery = one_line(&explained("recovery"));
     assert!(recovery.contains("a repair (docs/reference/results.md)"));
-    assert!(flat(&explained("failover-speed")).contains("(docs/guides/hunt.md)"));
+    assert!(one_line(&explained("failover-speed")).contains("(docs/guides/hunt.md)"));
 }
 
 #[test]
@@ -96,13 +91,13 @@ fn the_page_shows_what_redrill_prints() {
     for example in blocks(&page, "console") {
         let (command, shown) = example.split_once('\n').unwrap();
         let bug = command.strip_prefix("$ redrill explain ").unwrap();
-        let printed = flat(&explained(bug));
-        assert!(printed.contains(&flat(shown)), "{command}: {printed}");
+        let printed = one_line(&explained(bug));
+        assert!(printed.contains(&one_line(shown)), "{command}: {printed}");
     }
     for section in page.split("\n## ").skip(1) {
         for (drill, shown) in blocks(section, "toml").iter().zip(blocks(section, "text")) {
             let printed = run(drill, &[]);
-            assert!(printed.contains(&flat(shown)), "{drill}: {printed}");
+            assert!(printed.contains(&one_line(shown)), "{drill}: {printed}");
         }
     }
 }

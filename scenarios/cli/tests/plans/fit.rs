@@ -1,7 +1,7 @@
 //! Plans for clusters on which the usual commands would not work, and for limits.
 
 use super::{SAME_HOST, script};
-use crate::support::{assert_passes_shellcheck, redrill};
+use crate::support::{assert_passes_shellcheck, one_line, redrill};
 
 /// Three masters on hosts of their own, with another bus port.
 const MASTERS: &str = "\
@@ -25,7 +25,7 @@ fn plan_of(files: &[(&str, &str)], arguments: &str) -> String {
     let drill = drill.unwrap_or_else(|_| panic!("no plan:\n{}{}", done.out, done.err));
     assert_passes_shellcheck(&script(&folder));
     let text = [done.out, script(&folder), drill].concat();
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
+    one_line(&text)
 }
 
 fn plan(drill: &str) -> String {

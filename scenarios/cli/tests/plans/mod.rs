@@ -23,7 +23,7 @@ use std::path::Path;
 use redrill::reports::rehearsal::{Rehearsal, Stop};
 
 use crate::support::installed::needs;
-use crate::support::{assert_passes_shellcheck, redrill};
+use crate::support::{assert_passes_shellcheck, one_line, redrill};
 use mishaps::Mishap;
 use operator::Operator;
 
@@ -70,7 +70,7 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
     );
     // In a damaged cluster, the result of a failure can be unknown. It still gets a plan.
     // So does one that shows the known bug redis-15472.
-    let text = done.out.split_whitespace().collect::<Vec<_>>().join(" ");
+    let text = one_line(&done.out);
     let is_known = done.code == 102
         && !text.contains(", valkey-")
         && text.contains("replicates a node that is no master");

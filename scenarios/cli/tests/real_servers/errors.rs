@@ -2,6 +2,7 @@
 
 use super::{Drill, KILL};
 use crate::support::installed::needs;
+use crate::support::one_line;
 
 #[test]
 fn a_file_that_cannot_be_simulated_is_refused_with_the_reason() {
@@ -96,7 +97,7 @@ fn trouble_of_our_own_machine_is_named() {
         shell.args(["-c", &script, env!("CARGO_BIN_EXE_redrill")]);
         let done = shell.current_dir(drill.0.path()).output().unwrap();
         let said = String::from_utf8_lossy(&done.stderr).replace('│', " ");
-        let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+        let said = one_line(&said);
         assert!(said.contains(name) && !said.contains("network"), "{said}");
     }
 }

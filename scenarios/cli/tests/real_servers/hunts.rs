@@ -8,7 +8,7 @@ use redrill::{LibraryDrill, RealServers};
 
 use super::Drill;
 use crate::support::installed::needs;
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 
 /// A module that makes a server crash when it shuts down, if its file has "patched" in its name.
 const PATCH: &str = "#define _GNU_SOURCE\n#include <errno.h>\n#include <stdlib.h>\n#include <string.h>\n\
@@ -42,7 +42,7 @@ fn result_and_progress(drill: &Drill, code: i32, options: &str) -> [String; 2] {
     let command = format!("hunt d.toml --load-module ./patch.so --seeds 1..2 {options}");
     let done = redrill(drill.0.path(), &Vec::from_iter(command.split(' ')));
     assert_eq!(done.code, code, "{}{}", done.out, done.err);
-    [done.out, done.err].map(|it| Vec::from_iter(it.split_whitespace()).join(" "))
+    [done.out, done.err].map(|it| one_line(&it))
 }
 
 #[test]

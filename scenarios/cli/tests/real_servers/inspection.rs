@@ -2,6 +2,7 @@
 
 use super::{Drill, command};
 use crate::support::installed::needs;
+use crate::support::one_line;
 
 const MASTERS: &str = "[cluster]\nmasters = 3\nreplicas-per-master = 0\n";
 
@@ -171,7 +172,7 @@ fn a_replica_must_equal_its_master_in_what_the_digest_leaves_out() {
             "[cluster]\nmasters = 1\n[[step]]\nat = '0s'\non = 'm1'\nsession = {session:?}\n"
         ));
         let done = drill.run(server, &SHORT);
-        done.out.split_whitespace().collect::<Vec<_>>().join(" ")
+        one_line(&done.out)
     };
     let stream = "XADD spare:a 1 b c\nXGROUP CREATE spare:a workers 0";
     for (shared, hidden, wanted) in [

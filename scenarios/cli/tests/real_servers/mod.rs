@@ -24,7 +24,7 @@ mod views;
 use std::process::Command;
 
 use crate::support::installed::{lacks, not_run};
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use tempfile::TempDir;
 
 const KILL: &str =
@@ -53,7 +53,7 @@ impl Drill {
         let done = self.run("redis-server", more);
         let printed = done.out + &done.err;
         assert_eq!(done.code, code, "{printed}");
-        printed.split_whitespace().collect::<Vec<_>>().join(" ")
+        one_line(&printed)
     }
 
     fn read(&self, file: &str) -> String {

@@ -31,7 +31,12 @@ pub(crate) fn redrill(folder: &Path, arguments: &[&str]) -> Done {
     }
 }
 
-/// The same, with the scripts of its repairs after its messages.
+/// Without the breaks and indents of a terminal.
+pub(crate) fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// The same as [`redrill`], with the scripts of its repairs after its messages.
 pub(crate) fn redrill_with_scripts(folder: &Path, arguments: &[&str]) -> Done {
     let mut done = redrill(folder, arguments);
     let path = |number| folder.join(format!("redrill-out/repair/repair-{number}.sh"));

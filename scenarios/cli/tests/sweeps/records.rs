@@ -9,7 +9,7 @@ use redrill::reports::sweep::{Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
 use serde_json::json;
 
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 
 #[test]
 fn an_interrupted_record_keeps_its_pause_and_can_be_continued() {
@@ -112,7 +112,7 @@ const DAILY: &str = "false-failovers < 1/day";
 #[track_caller]
 fn assert_advice(swept: &SweepResult, timeout: Option<&str>, sentences: &[&str]) {
     let text = table::render(swept, false);
-    let said = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let said = one_line(&text);
     let index = swept.advice.chosen.or(swept.advice.preferred);
     let label = index.map(|it| swept.data.configurations[it].label.as_str());
     let start = match swept.advice.chosen {
