@@ -173,7 +173,7 @@ fn an_outage_belongs_to_the_step_that_set_the_limit() {
 fn a_manual_failover_that_times_out_is_named() {
     let ask = "at = '5s'; run = 'CLUSTER FAILOVER'; on = 'r1'";
     let cut = "at = '3s'; partition = ['m1', 'r1']; port = 'client'; for = '12s'";
-    let words = "The manual failover to r1 timed out";
+    let words = "CLUSTER FAILOVER on r1 timed out";
     assert!(run("", &[cut, ask]).markdown().contains(words));
     assert!(!run("", &[ask]).markdown().contains(words));
 }

@@ -368,3 +368,115 @@ fn refusing_all_writes_is_no_remedy_for_losing_them() {
     assert_eq!(titles(&found)[0], "appendonly yes", "{found}");
     assert!(!titles(&found).concat().contains("min-replicas"), "{found}");
 }
+
+/// Each case has the keys of a drill, a sentence of its answer, and one that would be wrong.
+#[track_caller]
+fn assert_answers(cases: &[(&str, &str, &str)]) {
+    for (keys, right, wrong) in cases {
+        let text = told(&drill(keys));
+        assert!(
+            text.contains(right) && !text.contains(wrong),
+            "{keys}\n{text}"
+        );
+    }
+}
+
+#[test]
+fn the_first_paragraph_says_what_clients_got() {
+    assert_answers(&[
+        (
+            "workload.wait-for-replicas = 1\nstep = [{ at = '1s', crash = 'm1' }]",
+            "Writes to m1's shard failed for at least 14 s, although the outage itself",
+            "Commands for m1's shard failed",
+        ),
+        (
+            "workload.read-from-replicas = true\nstep = [{ at = '1s', crash = 'm1' }]",
+            "Some reads failed too.",
+            "Reads failed only for",
+        ),
+        (
+            "workload.writes = 0\ndata.size = '10MB'\nstep = [{ at = '1s', crash = 'm1', restart-after = '1s' }]",
+            "does not show whether data would be lost",
+            "Nothing was lost",
+        ),
+        (
+            "step = [{ at = '2s', crash = 'm1', restart-after = '1s' }, { at = '7s', crash = 'm1' }]",
+            "m1's shard lost all its keys.",
+            "That came only when the drill ended",
+        ),
+        (
+            "config.cluster-allow-reads-when-down = 'yes'\nstep = [{ at = '1s', crash = ['m1', 'r1'], returns = 'never' }]",
+            "answer writes with CLUSTERDOWN",
+            "now answer CLUSTERDOWN",
+        ),
+        (
+            "step = [{ at = '1s', cut = 'r1', for = '8s' }, { at = '11s', stall = 'm2', for = '2s' }]",
+            "r1 could not reach m1 for 8.0 s",
+            "There was no failover",
+        ),
+    ]);
+}
+
+#[test]
+fn a_remedy_fits_the_cluster_and_all_that_went_wrong() {
+    const NORMAL: &str = "this is a normal failover";
+    assert_answers(&[
+        ("step = [{ at = '1s', crash = 'm1' }]", NORMAL, "what_helps"),
+        (
+            "config.appendonly = 'yes'\nstep = [{ at = '1s', crash = 'm1' }, { at = '9s', fill-disk = 'm2', for = '2s' }]",
+            "what_helps",
+            NORMAL,
+        ),
+        (
+            "config.appendonly = 'yes'\nstep = [{ at = '1s', restart = 'm1' }]",
+            "Before you stop a master",
+            "what_helps",
+        ),
+        (
+            "config.appendonly = 'yes'\ncluster.replicas-per-master = 0\nstep = [{ at = '1s', restart = 'm1' }]",
+            "what_helps",
+            "replica",
+        ),
+        (
+            "cluster = { masters = 4, zones = ['a', 'b', 'c'] }\nstep = [{ at = '1s', crash = 'zone:a' }]",
+            "no single failure takes half of them",
+            "over three zones",
+        ),
+        (
+            "cluster.replicas-per-master = 2\nconfig.min-replicas-to-write = 1\nstep = [{ at = '1s', crash = ['r1a', 'r1b'] }]",
+            "NOREPLICAS",
+            "more replicas than",
+        ),
+        (
+            "step = [{ at = '1s', run = 'PING', on = 'm1' }, { at = '3s', restart = 'm1' }]",
+            "Turn on appendonly",
+            "The writes were lost because",
+        ),
+    ]);
+}
+
+#[test]
+fn the_verdict_of_several_runs_holds_for_each_of_them() {
+    let keys = "expect.failovers = 'max < 1'\nstep = [{ at = '1s', stall = 'm1', for = '4300ms' }, { at = '8s', stall = 'm2', for = '4600ms' }]";
+    let outcome = drill(keys).seeds(0..8).simulate(&|_| ()).unwrap();
+    let counts: Vec<usize> = outcome
+        .summary
+        .measures()
+        .iter()
+        .map(|run| run.failovers.len())
+        .collect();
+    assert!(
+        [0, 1, 2].iter().all(|count| counts.contains(count)),
+        "{counts:?}"
+    );
+    let missed = counts.iter().filter(|count| **count > 0).count();
+    let text = one_line(outcome);
+    assert!(
+        text.contains(&format!("missed in {missed} of 8 runs")),
+        "{text}"
+    );
+    assert!(
+        text.contains("expect = \"any\"") && !text.contains("no-failover"),
+        "{text}"
+    );
+}

@@ -95,7 +95,13 @@ impl History<'_> {
                     active.overlaps(recent.until(failed_us))
                         && fault.targets(self.trace).is_some_and(is_hit)
                 });
-            let last = hits.max_by_key(|(fault, _)| (fault.kind.affects_links(), fault.began_us));
+            let last = hits.max_by_key(|(fault, _)| {
+                (
+                    fault.kind.affects_links(),
+                    fault.step().is_some(),
+                    fault.began_us,
+                )
+            });
             failover.fault = last.map(|(fault, _)| *fault);
         }
     }

@@ -169,7 +169,7 @@ impl Faults {
 }
 
 impl History<'_> {
-    /// The last fault of the links of a node during a span.
+    /// The last fault of the links of a node during a span. The weather is background, so a step comes first.
     pub(crate) fn link_fault(&self, node: NodeNumber, span: Span) -> Option<Fault> {
         self.last_on(node, |fault, active| {
             fault.kind.affects_links() && active.overlaps(span)
@@ -200,6 +200,11 @@ impl History<'_> {
                     .targets(self.trace)
                     .is_some_and(|hit| hit.nodes.contains(&node))
             })
-            .max_by_key(|fault| fault.record)
+            .max_by_key(|fault| {
+                (
+                    fault.kind.affects_links() && fault.step().is_some(),
+                    fault.record,
+                )
+            })
     }
 }

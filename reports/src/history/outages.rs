@@ -163,7 +163,9 @@ impl History<'_> {
         let horizon_us = self.times.horizon_us(outage.span.from_us);
         for (index, failover) in self.failovers.iter().enumerate() {
             let won_us = failover.promotion.at_us;
-            let is_its_cause = outage.absence.is_some() && outage.absence == failover.absence;
+            let is_its_cause = outage.absence.is_some()
+                && outage.absence == failover.absence
+                && outage.span.from_us <= won_us;
             if (is_its_cause || outage.span.contains(won_us))
                 && (won_us < horizon_us || !outage.length.is_lower_bound)
                 && outage.has_any_of(&failover.promotion.slots)

@@ -4,6 +4,8 @@
 //! false for some runs, those runs need another kind of fact. A length is that of the whole condition, not of its overlap
 //! with an outage.
 
+use std::mem::discriminant;
+
 use redrill_node::{Bug, FailoverKind, SlotRange};
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::CrashKind;
@@ -82,6 +84,8 @@ pub(crate) struct Victims {
     pub(crate) clients: Vec<ClientNumber>,
     /// If they are all nodes of one zone.
     pub(crate) zone: Option<String>,
+    /// How many the cluster has.
+    pub(crate) zones: usize,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -118,7 +122,9 @@ pub(crate) enum MasterFact {
         replica: Option<NodeNumber>,
     },
     /// It has been replaced, and does not know that yet.
-    WritesLate,
+    WritesLate {
+        for_us: u64,
+    },
     Busy,
     LosesFiles,
     NewAddress,
@@ -176,7 +182,9 @@ pub(crate) enum Return {
 pub(crate) enum ClusterFact {
     NoElection(Masters),
     /// All healthy masters stop because of another shard.
-    LacksCoverage,
+    LacksCoverage {
+        serves_reads: bool,
+    },
     AllServe,
     MinorityWait {
         master: NodeNumber,
@@ -238,7 +246,9 @@ pub(crate) enum WhyLost {
     SplitBrain,
     NotReplicated,
     Forced,
-    NoPersistence,
+    NoPersistence {
+        has_replica: bool,
+    },
     NotInSnapshot,
     /// With `appendfsync`.
     NotOnDisk(String),
@@ -268,12 +278,47 @@ pub(crate) struct Impact {
     pub(crate) refusal: Option<(Nodes, Cause)>,
     /// Whether the story of another outage tells all of this one.
     pub(crate) is_told: bool,
+    /// Whether each master that was lost had one.
+    pub(crate) has_replica: bool,
+}
+
+impl Impact {
+    /// For how long clients have felt it.
+    pub(crate) fn longest_us(&self) -> u64 {
+        self.longer_gap.map_or(self.down.longest_us, |gap| gap.us)
+    }
+
+    /// Whether replicas took over in the usual time, and clients found them at once.
+    pub(crate) const fn is_plain_failover(&self) -> bool {
+        matches!(self.resolution, Some(Resolution::Elected(_)))
+            && self.longer_gap.is_none()
+            && self.refusal.is_none()
+    }
+
+    /// Whether the same sentences tell both, apart from names and times.
+    pub(crate) fn is_like(&self, other: &Self) -> bool {
+        let kind = |impact: &Self| {
+            (
+                impact.felt,
+                impact.down.end,
+                impact.resolution.as_ref().map(discriminant),
+                impact
+                    .delay
+                    .as_ref()
+                    .map(|delay| discriminant(&delay.obstacle)),
+                impact.refusal.as_ref().map(|(_, cause)| *cause),
+            )
+        };
+        kind(self) == kind(other)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub(crate) enum Reads {
     Worked,
     FailedFor(u64),
+    /// Throughout, as when some come from a replica.
+    SomeFailed,
 }
 
 /// The fault after which an outage is named.
@@ -308,6 +353,21 @@ pub(crate) enum Scope {
 }
 
 impl Scope {
+    /// Of outages of one run.
+    pub(crate) fn union<'s>(scopes: impl Iterator<Item = &'s Self>) -> Self {
+        let mut shards = Nodes::new();
+        for scope in scopes {
+            match scope {
+                Self::Part(shard, _) => shards.push(*shard),
+                Self::Shards(own) => shards.extend(own),
+                Self::AnyOne | Self::AllOthers | Self::Cluster => return Self::Cluster,
+            }
+        }
+        shards.sort_unstable();
+        shards.dedup();
+        Self::Shards(shards)
+    }
+
     pub(crate) fn is_one_shard(&self) -> bool {
         matches!(self, Self::Shards(shards) if shards.len() == 1)
     }
@@ -403,6 +463,7 @@ pub(crate) enum Trouble {
     Unfinished {
         step: u32,
         why: String,
+        is_reshard: bool,
     },
     LateProgram {
         client: ClientNumber,
@@ -494,6 +555,9 @@ pub(crate) enum Remedy {
     FreeDisk,
     RaiseMaxmemory,
     SecondReplica,
+    ReplicaForWait,
+    RefreshOnErrors,
+    LookForOpenSlots,
     Appendonly,
     FsyncAlways,
     LargerBacklog,

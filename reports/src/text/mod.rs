@@ -39,7 +39,7 @@ pub fn labelled(mut label: &str, text: &str) -> String {
         .collect()
 }
 
-/// Like [`labelled`], but a number of seconds stays on the line of its unit.
+/// Like [`labelled`], but a number of seconds stays on the line of its unit, and a seed on that of its number.
 pub(crate) fn labelled_with_times(label: &str, text: &str) -> String {
     const JOINER: &str = "\u{a0}";
     let mut joined = String::new();
@@ -48,6 +48,7 @@ pub(crate) fn labelled_with_times(label: &str, text: &str) -> String {
         joined += match joined.chars().next_back() {
             None => "",
             Some('0'..='9') if is_unit => JOINER,
+            Some(_) if joined.ends_with(" seed") => JOINER,
             Some(_) => " ",
         };
         joined += word;
@@ -128,6 +129,30 @@ pub fn rough_time(ms: f64) -> String {
     }
 }
 
+/// Formats a duration in ms for the answer of a command: `40 ms`, `0.4 s`, `7.0 s`, `62 s`. Tables and `--details` have more digits.
+#[doc(hidden)]
+#[must_use]
+pub fn short_time(ms: f64) -> String {
+    match ms {
+        ..95.0 => format!("{} ms", ms.round().max(1.0)),
+        ..9950.0 => format!("{:.1} s", ms / 1000.0),
+        _ => format!("{:.0} s", ms / 1000.0),
+    }
+}
+
+pub(crate) fn capitalized(words: &str) -> String {
+    let mut letters = words.chars();
+    let first = letters.next().map(char::to_uppercase).into_iter().flatten();
+    first.chain(letters).collect()
+}
+
+/// `3 of 10 runs`
+#[doc(hidden)]
+#[must_use]
+pub fn some_of(some: u64, all: u64, noun: &str) -> String {
+    format!("{} of {}", grouped(some), counted(all, noun))
+}
+
 /// Formats bytes per second: `8.90 kB/s`.
 fn byte_rate(bytes_per_s: f64) -> String {
     let units = [(1e9, "GB/s"), (1e6, "MB/s"), (1e3, "kB/s")];
@@ -189,6 +214,14 @@ pub fn world(name: &str) -> String {
     match name {
         "real" => "real servers in the simulation".to_owned(),
         _ => format!("{name} world"),
+    }
+}
+
+/// A server version, and what it ran in unless that is the default.
+pub(crate) fn servers(engine: &str, world_name: &str) -> String {
+    match world_name {
+        "event" => engine.to_owned(),
+        _ => format!("{engine}, {}", world(world_name)),
     }
 }
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::mem::discriminant;
 use std::path::Path;
 
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
@@ -293,7 +293,7 @@ fn an_event_log_gives_the_same_measures_but_no_verdict_on_unknown_expectations()
         let done = run(&folder, "replay run --out again");
         assert_eq!(done.code, 103, "{}", done.out);
         let unknown = "the event log does not contain what the drill expects";
-        let words = Vec::from_iter(done.out.split_whitespace()).join(" ");
+        let words = one_line(&done.out);
         assert!(words.contains(unknown), "{}", done.out);
         let (new, old) = (
             json(&folder, "again/summary.json"),
@@ -337,7 +337,7 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
         let done = run(&folder, &format!("replay {saved} --out again"));
         assert_eq!(done.code, code, "{}", done.out);
         let [new, old] = ["again", saved].map(|it| json(&folder, &format!("{it}/summary.json")));
-        let mut except = [&["explanation"][..], &LOWER_BOUNDS].concat();
+        let mut except = [&["explanation", "assumed"][..], &LOWER_BOUNDS].concat();
         if version == "d7513af2" {
             // Its gap of 16.3 s left out the time before the first attempt.
             let outage = &new["runs"][0]["outages"][0];

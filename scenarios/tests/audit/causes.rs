@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use redrill::reports::measures::{Because, Story, StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::Event;
+use redrill::sim::trace::{Event, FaultKind};
 use redrill_node::Fact;
 
 use crate::edit::Edit;
+use crate::log::Fault;
 use crate::result::Outage;
 use crate::run::Run;
 
@@ -157,6 +158,7 @@ impl Claim<'_> {
         match self.outage() {
             Some(outage) => other.result.outages.iter().any(|again| {
                 again.shard == outage.shard
+                    && again.reason == outage.reason
                     && (again.from_ms - outage.from_ms).abs() < 100.0
                     && again.lasted_ms > 0.95 * outage.lasted_ms
             }),
@@ -187,23 +189,34 @@ impl Claim<'_> {
             events.any(|event| !event.because.is_empty() && event.at_ms < self.event.at_ms);
         let other = edit.run()?;
         let recurs = self.recurs(&other);
-        // Two steps can take one node out at once.
-        let mut twins = self
-            .run
-            .log
-            .faults
-            .iter()
-            .filter(|fault| fault.at == self.event.at_ms && fault.nodes[..] == self.nodes());
-        let has_twin = twins.any(|fault| {
-            self.story
-                .events
-                .iter()
-                .all(|event| event.step != fault.step)
-        });
-        Some(if recurs && (has_earlier_cause || has_twin) {
-            Finding::Replaced
-        } else {
-            confirmed_if(!recurs)
+        Some(
+            if recurs && (has_earlier_cause || self.has_stand_in(&other)) {
+                Finding::Replaced
+            } else {
+                confirmed_if(!recurs)
+            },
+        )
+    }
+
+    /// Whether another step of the same kind hits the same nodes at the same time. The second of two crashes finds its
+    /// node dead, so only the run without the first shows it.
+    fn has_stand_in(&self, other: &Run) -> bool {
+        let is_own = |fault: &&Fault| fault.at == self.event.at_ms && fault.step == self.event.step;
+        let Some(own) = self.run.log.faults.iter().find(is_own) else {
+            return false;
+        };
+        let is_stop =
+            |fault: &Fault| matches!(fault.kind, FaultKind::Crash(_) | FaultKind::Stall(_));
+        other.log.faults.iter().any(|fault| {
+            let is_alike = fault.kind == own.kind || is_stop(fault) && is_stop(own);
+            is_alike
+                && fault.nodes == own.nodes
+                && (fault.at - own.at).abs() < 100.0
+                && self
+                    .story
+                    .events
+                    .iter()
+                    .all(|event| event.step != fault.step)
         })
     }
 

@@ -1,5 +1,7 @@
 //! "To do" names only what a run has confirmed for that kind of cause: here, each remedy removes the harm of one drill.
 
+use redrill::reports::summary::{Asker, Label};
+
 use crate::case::Case;
 use crate::run::Run;
 use crate::sentences;
@@ -9,6 +11,8 @@ use crate::sentences;
 enum Harm {
     /// At least half of the longest outage.
     Outage,
+    /// At least half of those that failed.
+    FailedCommands,
     LostWrites,
     Failover,
     FullSync,
@@ -25,8 +29,9 @@ struct Remedy {
 }
 
 /// These only name a command, or ask for nothing. A repair has a referee of its own.
-const WITHOUT_ADVICE: [&str; 3] = [
+const WITHOUT_ADVICE: [&str; 4] = [
     "Nothing: ",
+    "Look for an open slot",
     "Run the drill with --what-helps",
     "Run the repair below",
 ];
@@ -119,6 +124,24 @@ const REMEDIES: &[Remedy] = &[
         harm: Harm::Outage,
     },
     Remedy {
+        words: "Free some disk space",
+        drill: "config.save = '3600 1'\nstep = [{ at = '1s', fill-disk = 'm1', for = '2s' }, { at = '2s', run = 'BGSAVE', on = 'm1' }]",
+        change: ["}]", "}, { at = '4s', run = 'BGSAVE', on = 'm1' }]"],
+        harm: Harm::Outage,
+    },
+    Remedy {
+        words: "Give each master more replicas than WAIT",
+        drill: "cluster.replicas-per-master = 1\nworkload.wait-for-replicas = 1\nstep = [{ at = '1s', crash = 'm1' }]",
+        change: ["master = 1", "master = 2"],
+        harm: Harm::FailedCommands,
+    },
+    Remedy {
+        words: "Let clients reload their slot map",
+        drill: "workload.refresh-interval = '14s'\nstep = [{ at = '1s', crash = 'm1' }]",
+        change: ["workload.refresh-interval = '14s'", ""],
+        harm: Harm::FailedCommands,
+    },
+    Remedy {
         words: "Raise maxmemory",
         drill: "step = [{ at = '1s', run = 'CONFIG SET maxmemory 1', on = 'm1' }]",
         change: [
@@ -140,7 +163,7 @@ const REMEDIES: &[Remedy] = &[
         harm: Harm::LostWrites,
     },
     Remedy {
-        words: "appendfsync always",
+        words: "Set appendfsync always",
         drill: "config.appendonly = 'yes'\nconfig.appendfsync = 'everysec'\nstep = [{ at = '3700ms', crash = 'm1', how = 'power-off', restart-after = '100ms' }]",
         change: ["everysec", "always"],
         harm: Harm::LostWrites,
@@ -155,19 +178,15 @@ const REMEDIES: &[Remedy] = &[
 
 /// A result says nothing else.
 pub(crate) fn check(run: &Run) {
-    let markdown = run.outcome.summary.markdown().replace('\\', "");
-    let mut known = REMEDIES
+    let answer = run.outcome.summary.answer(Asker::default());
+    let known = REMEDIES
         .iter()
         .map(|remedy| remedy.words)
         .chain(WITHOUT_ADVICE);
-    let fits =
-        sentences::to_do(&markdown).is_none_or(|to_do| known.any(|words| to_do.starts_with(words)));
-    require!(
-        run,
-        fits,
-        "no run has confirmed a remedy",
-        sentences::to_do(&markdown)
-    );
+    for to_do in answer.sentences_of(Label::ToDo) {
+        let fits = known.clone().any(|words| to_do.text.starts_with(words));
+        require!(run, fits, "no run has confirmed a remedy", to_do);
+    }
 }
 
 fn run(drill: &str) -> Run {
@@ -180,6 +199,12 @@ fn run(drill: &str) -> Run {
 fn amount(harm: Harm, run: &Run) -> f64 {
     match harm {
         Harm::Outage => run.result.coverage_gap_ms,
+        Harm::FailedCommands => run
+            .log
+            .operations
+            .iter()
+            .filter(|each| !each.is_ok())
+            .count() as f64,
         Harm::LostWrites => run.result.lost_acked_writes as f64,
         Harm::Failover => run.log.wins.len() as f64,
         Harm::BrokenCheck => crate::result::list(run.field("violations")).len() as f64,
@@ -211,7 +236,7 @@ fn a_run_confirms_each_remedy_and_then_does_not_repeat_it() {
     {
         let [before, after] = [run(drill), run(&drill.replacen(old, new, 1))];
         let [was, is] = [&before, &after].map(|run| amount(*harm, run));
-        let is_gone = if matches!(harm, Harm::Outage) {
+        let is_gone = if matches!(harm, Harm::Outage | Harm::FailedCommands) {
             is < was / 2.0
         } else {
             was > 0.0 && is == 0.0

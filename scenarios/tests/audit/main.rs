@@ -10,6 +10,7 @@
 //! | `AUDIT_SEEDS=7..8` | prints this drill and its result, and shrinks it if it fails |
 //! | `AUDIT_SERVER=PATH` | the real server; with `AUDIT_SEEDS`, it replaces the built-in nodes |
 //! | `AUDIT_SAVE=FOLDER` | with a range of seeds, writes each drill that has a contradiction into this folder |
+//! | `AUDIT_DRILLS=NAME,NAME` | runs only these files of `rare`, and prints their contradictions |
 //! | `AUDIT_CAUSES=1` | leaves out the further runs that are not about causes |
 //! | `PROPTEST_RNG_SEED=2` | chooses other drills for the default run |
 //! | `PROPTEST_MAX_SHRINK_ITERS=0` | does not shrink |
@@ -88,6 +89,7 @@ const REAL_DRILLS: usize = 2;
 fn rare_drills_agree_with_their_event_logs() {
     let open = OpenFailures::parse(include_str!("open-failures.toml"));
     let folder = Path::new("tests/audit/rare");
+    let only = env::var("AUDIT_DRILLS").ok();
     let mut surprises: Vec<String> = open
         .names()
         .filter(|name| !folder.join(format!("{name}.toml")).exists())
@@ -96,7 +98,16 @@ fn rare_drills_agree_with_their_event_logs() {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_stem().unwrap().to_str().unwrap();
+        if only
+            .as_ref()
+            .is_some_and(|wanted| !wanted.split(',').any(|each| each == name))
+        {
+            continue;
+        }
         let found = audit(&Case::written(&std::fs::read_to_string(&path).unwrap()));
+        if only.is_some() {
+            println!("{name}: {found:#?}");
+        }
         let surprise = open.surprise(name, found.keys().next().copied());
         surprises.extend(surprise.map(|why| format!("{name} {why}: {found:#?}")));
     }

@@ -73,9 +73,9 @@ pub(crate) fn story(text: &str) -> Option<Story<'_>> {
 fn claims(sentence: &str) -> Vec<Claim<'_>> {
     let has = |words: &str| sentence.contains(words);
     let times = times(sentence);
-    if sentence.starts_with("Reads failed only") || has("no successful write") {
+    if sentence.starts_with("Reads failed only") || has("the outage itself lasted only") {
         vec![Claim::Gap {
-            is_write: has("write"),
+            is_write: has("Writes"),
             time: times[0],
         }]
     } else if sentence.starts_with("Reads still worked") {
@@ -123,7 +123,9 @@ pub(crate) enum Statement {
     Won,
     Replicates,
     Runs,
+    Starts,
     StartsAlone,
+    WritesLate,
     AnswersClusterDown,
     IsEmpty,
     Detached,
@@ -137,7 +139,7 @@ pub(crate) enum Statement {
 }
 
 /// The first that fits counts.
-const STATEMENTS: [(&str, Statement); 46] = [
+const STATEMENTS: [(&str, Statement); 48] = [
     ("Step ", Statement::Quote),
     ("A random fault", Statement::Quote),
     ("Before the drill", Statement::Quote),
@@ -156,7 +158,10 @@ const STATEMENTS: [(&str, Statement); 46] = [
     (" frozen", Statement::Hit),
     (" out of disk space", Statement::Hit),
     (" loads its data", Statement::Paused(PauseKind::Loading)),
-    (" saves its data", Statement::Paused(PauseKind::Save)),
+    (
+        " while it saves its data",
+        Statement::Paused(PauseKind::Save),
+    ),
     ("The script blocks", Statement::Paused(PauseKind::Script)),
     ("A fork blocks", Statement::Paused(PauseKind::Fork)),
     ("the disk blocks", Statement::Paused(PauseKind::Disk)),
@@ -164,7 +169,8 @@ const STATEMENTS: [(&str, Statement); 46] = [
     (" is paused for", Statement::Paused(PauseKind::Sigstop)),
     (" to notice and agree", Statement::Detection),
     ("The other masters mark", Statement::MarkedFail),
-    ("The other masters have marked", Statement::MarkedFail),
+    ("The other masters begin to mark", Statement::MarkedFail),
+    (" acknowledges writes for another", Statement::WritesLate),
     (" wins the election", Statement::Won),
     (" have won their elections", Statement::Won),
     (" takes over in ", Statement::Won),
@@ -174,6 +180,7 @@ const STATEMENTS: [(&str, Statement); 46] = [
     (" starts, but cannot reach", Statement::StartsAlone),
     (" answers CLUSTERDOWN", Statement::AnswersClusterDown),
     (" answer CLUSTERDOWN", Statement::AnswersClusterDown),
+    (" starts again", Statement::Starts),
     (" no keys", Statement::IsEmpty),
     (" has received no write for", Statement::Detached),
     (" behind", Statement::Lags),

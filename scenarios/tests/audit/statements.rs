@@ -8,6 +8,9 @@ use crate::run::Run;
 use crate::sentences::{self, Statement};
 use crate::span::{ROUNDING_MS, Span, at_most, same};
 
+/// One sentence tells the same about several masters if it comes within this time.
+const TOGETHER_MS: f64 = 2000.0;
+
 pub(crate) fn check(run: &Run) {
     for story in run.stories() {
         story
@@ -90,8 +93,13 @@ impl Said<'_> {
                     _ => at_most(log.drill().to, span.to),
                 })
             }
-            Statement::Detection => self.is_marked(self.nodes[0]) && self.has_waited(),
-            Statement::MarkedFail => each(&|node| self.is_marked(node)),
+            Statement::Detection => self.is_marked(self.nodes[0], at) && self.has_waited(),
+            Statement::MarkedFail => self.nodes.iter().any(|node| self.is_marked(*node, at)) && each(&|node| self.is_marked(node, at + TOGETHER_MS)),
+            Statement::Starts => each(&|node| self.changes(node).any(|(when, change)| same(when, at) && change == ProcessChange::Started)),
+            Statement::WritesLate => {
+                let mut writes = log.operations.iter().filter(|each| each.is_write && each.is_ok() && each.node == Some(self.nodes[0]));
+                writes.any(|write| self.times[0].contains(write.span.to - at)) || self.times[0].to < 2.0
+            }
             Statement::Won => each(&|node| log.wins.iter().any(|win| win.new == node && at_most(win.at, at))) && log.wins.iter().any(|win| same(win.at, at) && self.nodes.contains(&win.new)),
             Statement::Replicates => run.facts_of(self.nodes[0]).any(|(when, fact)| {
                 same(when, at) && matches!(fact, Fact::Role { replica_of: Some(id), .. } if log.node_with(*id) == self.nodes[1])
@@ -101,7 +109,7 @@ impl Said<'_> {
                 stops.iter().any(|stop| at_most(stop.to, at)) && !state.replica_of.contains_key(&node)
             }),
             Statement::StartsAlone => self.changes(self.nodes[0]).any(|(when, change)| same(when, at) && change == ProcessChange::Started) && state.is_disturbed(self.nodes[1]),
-            Statement::AnswersClusterDown => each(&|node| self.has_said(node, |fact| matches!(fact, Fact::ClusterState { ok: false, .. } | Fact::Started { .. }))),
+            Statement::AnswersClusterDown => each(&|node| self.is_down(node)),
             Statement::IsEmpty => each(&|node| {
                 let mut earlier = run.facts_of(node).filter(|(when, _)| at_most(*when, at));
                 matches!(earlier.rfind(|(_, fact)| matches!(fact, Fact::Keyspace { .. })), Some((_, Fact::Keyspace { version: 0, .. })))
@@ -113,7 +121,7 @@ impl Said<'_> {
             }
             Statement::Lags => self.words_of_fault().and_then(|words| sentences::time(&words.replace('+', ""))).is_some_and(|delay| delay.touches(self.times[0])),
             Statement::RejoinDelay => [timeouts.start(), timeouts.end()].iter().any(|ms| self.times[0].contains(ms.min(5000.0))),
-            Statement::ElectionRetry => self.times[0].touches(Span::new((4.0 * timeouts.start()).max(4000.0), (4.0 * timeouts.end()).max(4000.0))) || run.case.has("timeout = "),
+            Statement::ElectionRetry => self.times[0].touches(Span::new((4.0 * timeouts.start()).max(4000.0), (4.0 * timeouts.end()).max(4000.0))) || run.case.has("cluster-node-timeout = "),
             Statement::Disconnected => self.was_disconnected(),
             Statement::SlowVoter => run.case.to_string().split("cluster-node-timeout").skip(1).any(|rest| {
                 let digits = rest.split(|letter: char| !letter.is_ascii_digit()).find(|word| !word.is_empty());
@@ -209,16 +217,32 @@ impl Said<'_> {
             .find(|span| same(span.from, self.event.at_ms))
     }
 
-    fn has_said(&self, node: u16, is_meant: impl Fn(&Fact) -> bool) -> bool {
-        self.run
+    /// By its last word about that, or by one a moment later. A node that starts is down until it says otherwise.
+    fn is_down(&self, node: u16) -> bool {
+        let at = self.event.at_ms;
+        let states = self
+            .run
             .facts_of(node)
-            .any(|(at, fact)| at_most(at, self.event.at_ms) && is_meant(fact))
+            .filter_map(|(when, fact)| match fact {
+                Fact::ClusterState { ok, .. } => Some((when, *ok)),
+                Fact::Started { .. } => Some((when, false)),
+                _ => None,
+            });
+        let states: Vec<(f64, bool)> = states.collect();
+        let last = states.iter().rfind(|(when, _)| at_most(*when, at));
+        last.is_some_and(|(_, ok)| !ok)
+            || states
+                .iter()
+                .any(|(when, ok)| !ok && (when - at).abs() <= TOGETHER_MS)
     }
 
-    fn is_marked(&self, master: u16) -> bool {
+    fn is_marked(&self, master: u16, by_ms: f64) -> bool {
         let is_mark = |fact: &Fact| matches!(fact, Fact::MarkedFailing { node, .. } if self.run.log.node_with(*node) == master);
-        (0..self.run.trace.header.nodes.len() as u16)
-            .any(|observer| self.has_said(observer, is_mark))
+        (0..self.run.trace.header.nodes.len() as u16).any(|observer| {
+            self.run
+                .facts_of(observer)
+                .any(|(at, fact)| at_most(at, by_ms) && is_mark(fact))
+        })
     }
 
     /// Both times together lead back to a change of a process or of the network.
@@ -234,7 +258,7 @@ impl Said<'_> {
             self.event.at_ms - timeout_ms - rest.to,
             self.event.at_ms - timeout_ms - rest.from,
         );
-        (timeouts.contains(&timeout_ms) || self.run.case.has("timeout = "))
+        (timeouts.contains(&timeout_ms) || self.run.case.has("cluster-node-timeout = "))
             && self.run.log.has_change_in(start)
     }
 

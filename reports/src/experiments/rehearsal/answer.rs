@@ -3,7 +3,7 @@
 use super::{Effect, Loss, Rehearsal, Runs, Stop};
 use crate::diagnostics::{Answer, Sentence, sentence};
 use crate::results::summary::DrillOutcome;
-use crate::text::counted;
+use crate::text::{capitalized, counted};
 
 /// The failure with the greatest value, or the first of them.
 fn worst<'a, T: PartialOrd>(
@@ -41,12 +41,6 @@ fn verdict(all: &[(&Sentence, Effect)]) -> String {
             format!("{outage}, {link} it loses {} in {times}", loss.words())
         }
     }
-}
-
-fn capitalized(words: &str) -> String {
-    let mut letters = words.chars();
-    let first = letters.next().map(char::to_uppercase).into_iter().flatten();
-    first.chain(letters).collect()
 }
 
 /// The first thing that does not end. The cluster may serve all slots meanwhile, so no [`Effect`] has it.

@@ -47,6 +47,8 @@ pub(crate) struct Replies {
     pub(crate) failed: u64,
     /// Those of them that failed before the span was over.
     pub(crate) failed_in_time: u64,
+    /// From the first that failed to the last, by when they were sent.
+    pub(crate) failing: Option<Span>,
 }
 
 impl Clients {
@@ -55,6 +57,12 @@ impl Clients {
         for operation in self.sent(is_write, slots, span) {
             if !operation.is_ok() {
                 replies.failed += 1;
+                let sent_us = operation.issued_us;
+                let failing = replies.failing.unwrap_or(Span::new(sent_us, sent_us));
+                replies.failing = Some(Span::new(
+                    failing.from_us.min(sent_us),
+                    failing.to_us.max(sent_us),
+                ));
                 replies.failed_in_time += u64::from(operation.at_us < span.to_us);
             } else if operation.at_us >= span.to_us {
                 replies.delayed += 1;

@@ -25,19 +25,17 @@ pub(crate) struct RunFacts {
 }
 
 impl RunFacts {
-    /// Without those that the story of another outage tells.
-    pub(crate) fn outages(&self) -> impl Iterator<Item = (&Tale, &Impact)> + Clone {
-        let all = self
-            .tales
-            .iter()
-            .filter_map(|tale| Some((tale, tale.impact()?)));
+    /// Each with the index of its story. Without those that the story of another outage tells.
+    pub(crate) fn outages(&self) -> impl Iterator<Item = (usize, &Impact)> + Clone {
+        let tales = self.tales.iter().enumerate();
+        let all = tales.filter_map(|(index, tale)| Some((index, tale.impact()?)));
         all.filter(|(_, impact)| !impact.is_told)
     }
 
     /// The first of the longest ones that did not end, or else of all.
-    pub(crate) fn worst_outage(&self) -> Option<(&Tale, &Impact)> {
+    pub(crate) fn worst_outage(&self) -> Option<(usize, &Impact)> {
         self.outages()
-            .min_by_key(|(_, impact)| std::cmp::Reverse((impact.down.end, impact.down.longest_us)))
+            .min_by_key(|(_, impact)| std::cmp::Reverse((impact.down.end, impact.longest_us())))
     }
 
     /// The largest first.

@@ -11,7 +11,7 @@ use super::with_aborted;
 use crate::results::expectations::summarize;
 use crate::results::lead::Spread;
 use crate::results::measures::{Measures, Value};
-use crate::text::{counted, grouped};
+use crate::text::{counted, grouped, some_of};
 
 /// Clients always notice an outage a little late. A larger difference is worth a word, ms.
 const CLIENT_LAG_MS: f64 = 1000.0;
@@ -36,10 +36,10 @@ impl Assessment<'_> {
 
     /// `, in 3 of 20 runs`; nothing for a single run.
     fn share(&self, has_it: impl Fn(&Measures) -> bool) -> String {
-        let some = grouped(self.measures().filter(|run| has_it(run)).count() as u64);
+        let some = self.measures().filter(|run| has_it(run)).count() as u64;
         match self.runs.len() as u64 {
             1 => String::new(),
-            all => format!(", in {some} of {} runs", grouped(all)),
+            all => format!(", in {}", some_of(some, all, "run")),
         }
     }
 

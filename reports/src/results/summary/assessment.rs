@@ -115,6 +115,14 @@ impl RunSummary {
         issues
     }
 
+    /// The failure of a script, or that of a program in a result that is too old to have its measures.
+    pub(super) fn unmeasured_error(&self) -> Option<&str> {
+        let programs = self.measures.iter().flat_map(|measures| &measures.programs);
+        let measured: Vec<&String> = programs.flat_map(|program| &program.failures).collect();
+        let mut errors = self.client_errors.iter();
+        Some(errors.find(|error| !measured.contains(error))?.as_str())
+    }
+
     /// As the file has it. A result that was read from JSON does not know which steps `each` has made.
     #[doc(hidden)]
     #[must_use]
@@ -211,7 +219,7 @@ impl<'a> Assessment<'a> {
                 "your code failed"
             }
             Some(Issue::ProgramFailed(_)) => "your program failed",
-            Some(Issue::UnexpectedOutage(_)) => "a shard was down, and no failover ended that",
+            Some(Issue::UnexpectedOutage(_)) => "the drill does not expect this outage",
             Some(Issue::Step(..) | Issue::Limit(_)) if is_missed => "an expectation was missed",
             Some(Issue::Step(..) | Issue::Limit(_)) => "an expectation could not be decided",
             Some(Issue::Interrupted) => "not all seeds ran",
@@ -231,14 +239,8 @@ impl<'a> Assessment<'a> {
         }
     }
 
-    /// The failure of a script, or that of a program in a result that is too old to have its measures.
     pub(super) fn unmeasured_error(&self) -> Option<&'a str> {
-        self.runs.iter().find_map(|run| {
-            let programs = run.measures.iter().flat_map(|measures| &measures.programs);
-            let measured: Vec<&String> = programs.flat_map(|program| &program.failures).collect();
-            let mut errors = run.client_errors.iter();
-            Some(errors.find(|error| !measured.contains(error))?.as_str())
-        })
+        self.runs.iter().find_map(|run| run.unmeasured_error())
     }
 
     /// The measures of the runs that were not aborted.

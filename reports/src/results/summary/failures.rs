@@ -1,5 +1,6 @@
 //! The issues of an assessment in words, each with its seed and the command that repeats it.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use redrill_sim::scenario::{AnyMeasure, Expectation, Statistic, StepExpectation};
@@ -159,9 +160,12 @@ pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure
 
 /// Whether a limit is not met, and one run is on the same side of it as all runs together.
 pub(super) fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> bool {
+    // With `<` or `>`, the bound itself is on the wrong side.
+    let is_strict = !limit.text.contains('=');
     let side = |value: f64| value.total_cmp(&limit.bound);
+    let own = value_in(run, limit).map(side);
     limit.outcome != ExpectationOutcome::Met
-        && value_in(run, limit).map(side) == limit.measured.map(side)
+        && (own == limit.measured.map(side) || is_strict && own == Some(Ordering::Equal))
 }
 
 /// Why a value of this measure is a lower bound.
@@ -310,14 +314,17 @@ impl Summary {
         seeds
     }
 
-    /// The seed that failed worst. If none failed, the one with the longest outage. `None` if there is
-    /// no run with measures.
+    /// The seed that failed worst. If none failed, the one that lost most writes, or else had the longest outage.
+    /// `None` if there is no run with measures.
     #[must_use]
     pub fn worst_seed(&self) -> Option<u64> {
         let measured = self.runs.iter().filter(|run| run.measures.is_some());
         // `rev`, because `max_by` returns the last of equal runs.
-        let longest = (measured.rev())
-            .max_by(|one, other| longest_outage_ms(one).total_cmp(&longest_outage_ms(other)));
+        let lost = |run: &RunSummary| run.measures.as_ref().map(|run| run.lost_acked_writes);
+        let longest = measured.rev().max_by(|one, other| {
+            let by_outage = longest_outage_ms(one).total_cmp(&longest_outage_ms(other));
+            lost(one).cmp(&lost(other)).then(by_outage)
+        });
         let failed = self.failed_seeds().into_iter().find(|seed| {
             let run = self.runs.iter().find(|run| run.seed == *seed);
             run.is_some_and(|run| run.measures.is_some())

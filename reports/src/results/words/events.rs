@@ -8,15 +8,46 @@ use super::names::Who;
 use super::{Names, Said, exact_time, length, losses, time, troubles};
 use crate::history::Cause;
 use crate::results::facts::{
-    ClusterFact, DataFact, MasterFact, ReplicaFact, Return, StoryFact, Write,
+    ClusterFact, DataFact, Injected, MasterFact, ReplicaFact, Return, StoryFact, Write,
 };
 
 impl StoryFact {
+    /// The nodes that "it" or "they" means after its sentence, if no others can be meant.
+    pub(crate) fn subject(&self) -> &[NodeNumber] {
+        if let Self::Master(
+            nodes,
+            MasterFact::Back(_) | MasterFact::NewAddress | MasterFact::Promoted(_),
+        )
+        | Self::Fault(Injected::Command(nodes, _) | Injected::FullDisk(nodes)) = self
+        {
+            nodes
+        } else if let Self::Fault(Injected::Restart(victims)) = self
+            && victims.others.is_empty()
+        {
+            &victims.masters
+        } else {
+            &[]
+        }
+    }
+
+    /// The same, if the sentence before it was about these nodes.
+    pub(crate) fn said_after(&self, subject: &[NodeNumber], names: &Names) -> Vec<Said> {
+        if let Self::Master(nodes, fact) = self
+            && nodes == subject
+            && begins_with_masters(fact)
+        {
+            let pronoun = if nodes.len() == 1 { "It" } else { "They" };
+            let who = Who::new(pronoun.to_owned(), nodes.len());
+            return vec![of_masters(&who, nodes.len(), fact, names)];
+        }
+        self.said(names)
+    }
+
     pub(crate) fn said(&self, names: &Names) -> Vec<Said> {
         vec![match self {
             Self::Fault(fault) => fault.said(names),
             Self::Replica(replica, fact) => of_replica(names.node(*replica), fact, names),
-            Self::Master(nodes, fact) => of_masters(nodes, fact, names),
+            Self::Master(nodes, fact) => of_masters(&names.nodes(nodes), nodes.len(), fact, names),
             Self::Cluster(fact) => of_cluster(fact, names),
             Self::Data(fact) => of_data(fact, names),
             Self::Obstacle(delay) => return delay.said(names),
@@ -60,14 +91,27 @@ fn of_replica(replica: &str, fact: &ReplicaFact, names: &Names) -> Said {
     }
 }
 
-fn of_masters(nodes: &[NodeNumber], fact: &MasterFact, names: &Names) -> Said {
-    let who = names.nodes(nodes);
+/// Of the facts that often follow another one about the same masters.
+const fn begins_with_masters(fact: &MasterFact) -> bool {
+    matches!(
+        fact,
+        MasterFact::Back(_)
+            | MasterFact::Lacks { .. }
+            | MasterFact::Promoted(
+                FailoverKind::Manual | FailoverKind::Force | FailoverKind::Takeover
+            )
+            | MasterFact::Blocked(PauseKind::Save | PauseKind::Loading, _)
+            | MasterFact::Refuses(Cause::DiskFailed | Cause::OutOfMemory)
+    )
+}
+
+fn of_masters(who: &Who, count: usize, fact: &MasterFact, names: &Names) -> Said {
     let Who {
         s, is, has, its, ..
     } = who;
     match fact {
-        MasterFact::Blocked(pause, lasted) => blocked(&who, *pause, &length(*lasted)),
-        MasterFact::Refuses(cause) => refuses(&who, *cause),
+        MasterFact::Blocked(pause, lasted) => blocked(who, *pause, &length(*lasted)),
+        MasterFact::Refuses(cause) => refuses(who, *cause),
         MasterFact::Losing {
             replica: Some(replica),
         } => say!(
@@ -77,9 +121,10 @@ fn of_masters(nodes: &[NodeNumber], fact: &MasterFact, names: &Names) -> Said {
         MasterFact::Losing { replica: None } => {
             say!("{who} keeps accepting writes that will be lost.")
         }
-        MasterFact::WritesLate => {
-            say!("{who} does not know of the failover yet, and acknowledges writes.")
-        }
+        MasterFact::WritesLate { for_us } => say!(
+            "{who} does not know of the failover, and acknowledges writes for another {}.",
+            time(*for_us)
+        ),
         MasterFact::Busy => say!("{who} begins to answer BUSY (busy-reply-threshold)."),
         MasterFact::LosesFiles => say!("The files of {who} are gone, including nodes.conf."),
         MasterFact::NewAddress => say!("{who} gets a new IP address."),
@@ -93,11 +138,11 @@ fn of_masters(nodes: &[NodeNumber], fact: &MasterFact, names: &Names) -> Said {
             exact_time(wait.timeout_us),
             time(wait.rest_us)
         ),
-        MasterFact::MarkedFail(None) if nodes.len() > 1 => {
-            say!("The other masters have marked {who} as FAIL.")
+        MasterFact::MarkedFail(None) if count > 1 => {
+            say!("The other masters begin to mark {who} as FAIL.")
         }
         MasterFact::MarkedFail(None) => say!("The other masters mark {who} as FAIL."),
-        MasterFact::Promoted(FailoverKind::Automatic) if nodes.len() > 1 => {
+        MasterFact::Promoted(FailoverKind::Automatic) if count > 1 => {
             say!("The replicas {who} have won their elections.")
         }
         MasterFact::Promoted(FailoverKind::Automatic) => {
@@ -126,7 +171,7 @@ fn of_masters(nodes: &[NodeNumber], fact: &MasterFact, names: &Names) -> Said {
             }
         }
         MasterFact::MarkStays => say!(
-            "The other masters clear the FAIL mark of {who} only now: they keep it for twice the cluster-node-timeout."
+            "The other masters clear the FAIL mark of {who}, which they keep for twice the cluster-node-timeout."
         ),
         MasterFact::GetsSlots => say!("The slots go to {who}."),
         MasterFact::Serves => say!("{who} serve{s} again."),
@@ -140,9 +185,9 @@ fn blocked(who: &Who, pause: PauseKind, time: &str) -> Said {
         PauseKind::DebugSleep | PauseKind::Sigstop => say!("{who} is paused for {time}."),
         PauseKind::Disk => say!("A write to the disk blocks {who} for {time}."),
         PauseKind::Fork => say!("A fork blocks {who} for {time}."),
-        PauseKind::Save => say!("{who} saves its data for {time}, and answers nobody."),
+        PauseKind::Save => say!("{who} is blocked for {time} while it saves its data."),
         PauseKind::Loading => {
-            say!("{who} loads its data for {time}, and answers no ping meanwhile.")
+            say!("{who} loads its data for {time}, and does not respond.")
         }
         PauseKind::Migrate => {
             say!("A MIGRATE blocks {who} for {time}, because its target does not answer.")
@@ -185,12 +230,21 @@ fn of_cluster(fact: &ClusterFact, names: &Names) -> Said {
             masters.quorum.needed(),
             masters.quorum.voters
         ),
-        ClusterFact::LacksCoverage => {
-            say!("All shards now answer CLUSTERDOWN, because cluster-require-full-coverage is yes.")
+        ClusterFact::LacksCoverage {
+            serves_reads: false,
+        } => {
+            say!(
+                "All other shards now answer CLUSTERDOWN, because cluster-require-full-coverage is yes."
+            )
+        }
+        ClusterFact::LacksCoverage { serves_reads: true } => {
+            say!(
+                "All other shards now answer writes with CLUSTERDOWN, because cluster-require-full-coverage is yes."
+            )
         }
         ClusterFact::AllServe => say!("All shards serve again."),
         ClusterFact::MinorityWait { master, for_us } => say!(
-            "{} has waited {}, as a master does after a time in the minority.",
+            "{} has waited out its rejoin delay of {}, after its time in the minority.",
             names.node(*master),
             exact_time(*for_us)
         ),

@@ -6,7 +6,7 @@ use crate::history::Cause;
 use crate::results::facts::{
     Access, Down, End, Felt, Impact, Injected, Origin, Reads, Resolution, Scope,
 };
-use crate::text::{counted, grouped};
+use crate::text::{counted, grouped, some_of};
 
 impl Access {
     /// For the beginning of a sentence, and for its middle.
@@ -28,7 +28,7 @@ impl Down {
             End::WithLogs => format!("for {time}, and that is not over when the logs end"),
             End::WithDrill => format!("for {time}, and that was not over when the drill ended"),
             End::Never => {
-                format!("for {time} of the drill, and that did not end by itself")
+                format!("for {time}, and that did not end by itself")
             }
         }
     }
@@ -37,6 +37,19 @@ impl Down {
 impl Impact {
     pub(crate) fn headline(&self, names: &Names) -> Said {
         let (shards, how_long) = (names.scope(&self.down.scope), self.down.how_long());
+        if let Some(gap) = self.longer_gap {
+            let least = if gap.is_lower_bound { "at least " } else { "" };
+            let failed = if self.felt == Felt::Waited {
+                "were held up"
+            } else {
+                "failed"
+            };
+            return say!(
+                "Writes to {shards} {failed} for {least}{}, although the outage itself lasted only {}.",
+                time(gap.us),
+                times(self.down.shortest_us, self.down.longest_us)
+            );
+        }
         match self.felt {
             Felt::Failed(access) => say!("{} {shards} failed {how_long}.", access.words()[0]),
             Felt::FailedForSome => say!("Some clients could not use {shards} {how_long}."),
@@ -54,14 +67,8 @@ impl Impact {
         let mut all = vec![self.headline(names)];
         all.extend(self.reads.map(|reads| match reads {
             Reads::Worked => say!("Reads still worked."),
+            Reads::SomeFailed => say!("Some reads failed too."),
             Reads::FailedFor(us) => say!("Reads failed only for {}.", time(us)),
-        }));
-        all.extend(self.longer_gap.map(|gap| {
-            let least = if gap.is_lower_bound { "at least " } else { "" };
-            say!(
-                "Clients had no successful write there for {least}{}.",
-                time(gap.us)
-            )
         }));
         all.extend(self.others.as_ref().map(|others| {
             let (shards, how_long) = (names.scope(&others.scope), others.how_long());
@@ -164,13 +171,14 @@ impl Origin {
     }
 }
 
-pub(crate) fn more_outages(count: usize, longest_us: u64) -> Said {
+/// `scope` has the shards of all of them.
+pub(crate) fn more_outages(count: usize, scope: &Scope, longest_us: u64, names: &Names) -> Said {
+    let (shards, time) = (names.scope(scope), time(longest_us));
     match count {
-        1 => say!("There was one more outage, of {}.", time(longest_us)),
+        1 => say!("Another outage hit {shards} for {time}."),
         _ => say!(
-            "There were {} more outages, of up to {}.",
-            grouped(count as u64),
-            time(longest_us)
+            "{} more outages, of up to {time} each, hit {shards}.",
+            grouped(count as u64)
         ),
     }
 }
@@ -228,13 +236,13 @@ impl OfRuns {
 }
 
 /// `10 runs`, or `3 of 10 runs`.
-pub(super) fn share(runs: u64, all: u64) -> String {
+pub(crate) fn share(runs: u64, all: u64) -> String {
     if runs == all && all == 2 {
         "both runs".to_owned()
     } else if runs == all {
         counted(all, "run")
     } else {
-        format!("{} of {}", grouped(runs), counted(all, "run"))
+        some_of(runs, all, "run")
     }
 }
 

@@ -31,6 +31,10 @@ pub(crate) fn nothing() -> Said {
     say!("Nothing was lost.")
 }
 
+pub(crate) fn no_writes() -> Said {
+    say!("No write was acknowledged, so this run does not show whether data would be lost.")
+}
+
 pub(crate) fn nothing_of_clients() -> Said {
     say!("No write of a client was lost. redrill cannot follow those of the steps.")
 }
@@ -83,9 +87,14 @@ pub(crate) fn why(why: &WhyLost) -> Said {
         WhyLost::Forced => {
             say!("A forced failover does not wait until the replica has all writes.")
         }
-        WhyLost::NoPersistence => say!(
+        WhyLost::NoPersistence { has_replica: true } => say!(
             "With appendonly no and no snapshot on disk, a node restarts empty. Replicas then copy their empty master."
         ),
+        WhyLost::NoPersistence { has_replica: false } => {
+            say!(
+                "With appendonly no, no snapshot on disk and no replica, a restart loses all keys."
+            )
+        }
         WhyLost::NotInSnapshot => {
             say!("With appendonly no, a restart loses all writes since the last snapshot.")
         }

@@ -22,7 +22,7 @@ pub(crate) mod verdict;
 
 pub(crate) use self::names::{Names, list};
 use crate::history::Length;
-use crate::text::span;
+use crate::text::{short_time, span};
 
 /// A sentence, or a few that belong together.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,14 +46,8 @@ pub(crate) fn paragraph<'s>(sentences: impl IntoIterator<Item = &'s Said>) -> St
     texts.join(" ")
 }
 
-/// `40 ms`, `0.4 s`, `7.0 s`, `62 s`
 pub(crate) fn time(us: u64) -> String {
-    let seconds = us as f64 / 1e6;
-    match us {
-        0..95_000 => format!("{} ms", (us + 500).max(1000) / 1000),
-        95_000..9_950_000 => format!("{seconds:.1} s"),
-        _ => format!("{seconds:.0} s"),
-    }
+    short_time(us as f64 / 1000.0)
 }
 
 /// A time that somebody has chosen: `5 s`, `2.5 s`.

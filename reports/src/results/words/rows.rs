@@ -134,16 +134,25 @@ impl Remedy {
             Self::FailOverFirst => say!(
                 "Before you stop a master, send CLUSTER FAILOVER to its replica, and wait until that has taken over."
             ),
-            Self::FreeDisk => say!("Free some disk space. Writes then resume by themselves."),
+            Self::FreeDisk => say!(
+                "Free some disk space. If it was a snapshot that failed, writes resume only after the next one, so send BGSAVE too."
+            ),
             Self::RaiseMaxmemory => say!("Raise maxmemory, if the host has room for that."),
             Self::SecondReplica => {
                 say!("Give each master more replicas than min-replicas-to-write asks for.")
             }
+            Self::ReplicaForWait => say!("Give each master more replicas than WAIT asks for."),
+            Self::RefreshOnErrors => {
+                say!("Let clients reload their slot map when a command fails, not only on a timer.")
+            }
+            Self::LookForOpenSlots => say!(
+                "Look for an open slot with redis-cli --cluster check. A reshard that stops can leave one, in which new keys fail."
+            ),
             Self::Appendonly => {
                 say!("Turn on appendonly, first with CONFIG SET and then in redis.conf.")
             }
             Self::FsyncAlways => say!(
-                "appendfsync always keeps such writes, but each write then waits for the disk."
+                "Set appendfsync always to keep such writes. Each write then waits for the disk."
             ),
             Self::LargerBacklog => {
                 say!("Raise repl-backlog-size, so that it holds the writes of such a gap.")

@@ -24,16 +24,16 @@ impl Aside {
                 name(master)
             ),
             Trouble::ReplicaBlocked(node, pause) => say!(
-                "{} was marked as FAIL, because it did not answer for {lasted} while it {}.",
+                "As a replica, {} was marked as FAIL, because it did not answer for {lasted} while it {}.",
                 name(node),
                 work(*pause)
             ),
             Trouble::ReplicaFlushes(node) => say!(
-                "{} was marked as FAIL, because it took {lasted} to delete its old data for a full sync (replica-lazy-flush).",
+                "As a replica, {} was marked as FAIL, because it took {lasted} to delete its old data for a full sync (replica-lazy-flush).",
                 name(node)
             ),
             Trouble::FailoverTimedOut(node) => say!(
-                "The manual failover to {} timed out after {lasted}.",
+                "CLUSTER FAILOVER on {} timed out after {lasted}. Without FORCE, it needs an answer and all writes from the master.",
                 name(node)
             ),
             Trouble::Supervised {
@@ -62,7 +62,7 @@ impl Aside {
                 });
                 return all;
             }
-            Trouble::Unfinished { step, why } => {
+            Trouble::Unfinished { step, why, .. } => {
                 say!("Step {step} did not finish: {}.", why.trim_end_matches('.'))
             }
             Trouble::LateProgram {
@@ -107,11 +107,11 @@ impl Stranded {
         let why = match self.hurdle {
             Hurdle::NoContact => "the network did not let requests or replies pass",
             Hurdle::OldAddress => "the requests went to an old address",
-            Hurdle::WrongNode => "the requests went to another node",
+            Hurdle::WrongNode => "the slot map still named another node",
             Hurdle::NoAddress => "no slot map with a usable address arrived",
             Hurdle::NoConnection => "no connection was established",
             Hurdle::Wait => "WAIT found too few replicas",
-            Hurdle::NoReply => "the replies did not arrive in time",
+            Hurdle::NoReply => "the commands timed out",
             Hurdle::Errors => "the replies were errors",
         };
         let mut all = vec![say!(

@@ -46,11 +46,11 @@ pub(crate) fn broken(code: Invariant, words: &str) -> Said {
 }
 
 pub(crate) fn not_recovered() -> Said {
-    say!("The cluster did not recover after the last fault.")
+    say!("The cluster did not recover.")
 }
 
 pub(crate) fn refused_replica() -> Said {
-    say!("A master refuses the password of its replica, and will go on doing so.")
+    say!("A replica cannot sync until its masterauth is corrected.")
 }
 
 pub(crate) fn code_failed(is_program: bool) -> Said {
@@ -87,10 +87,10 @@ pub(crate) fn unexpected(outages: &[&Unexpected], names: &Names) -> Vec<Said> {
         }
         let shards = names.scope(&Scope::Shards(shards));
         all.push(match why {
-            Unanswered::NoFailover => say!("No failover ended the outage of {shards}."),
+            Unanswered::NoFailover => say!("No replica took over for {shards}."),
             Unanswered::AfterFailover => say!("The outage of {shards} went on after its failover."),
             Unanswered::Refused => {
-                say!("The outage of {shards} lasted longer than cluster-node-timeout.")
+                say!("Writes to {shards} were refused for longer than a failover takes.")
             }
         });
     }
@@ -107,7 +107,11 @@ pub(crate) fn for_script(has_returned: bool) -> Said {
     }
 }
 
-pub(crate) fn how_to_expect(outages: &[&Unexpected]) -> Option<Said> {
+/// `has_failover` says whether the step with a number has caused one in any run.
+pub(crate) fn how_to_expect(
+    outages: &[&Unexpected],
+    has_failover: impl Fn(u32) -> bool,
+) -> Option<Said> {
     let mut steps: Vec<_> = outages
         .iter()
         .filter_map(|outage| outage.accepted_by)
@@ -117,7 +121,8 @@ pub(crate) fn how_to_expect(outages: &[&Unexpected]) -> Option<Said> {
         .chunk_by(|(one, _), (next, _)| one == next)
         .map(|own| {
             let (step, first) = own[0];
-            let accepted = if own.iter().all(|(_, other)| *other == first) {
+            let is_always = first != Accepted::NoFailover || !has_failover(step);
+            let accepted = if is_always && own.iter().all(|(_, other)| *other == first) {
                 first
             } else {
                 Accepted::Any

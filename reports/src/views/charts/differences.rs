@@ -5,7 +5,7 @@ use redrill_sim::scenario::{Measure, Unit};
 use super::Theme;
 use super::frame::{Dash, Frame, Key, Look};
 use super::line::ends;
-use super::words::{capitalized, facts, marked_values, measure, short_number, tick_time, values};
+use super::words::{facts, marked_values, measure, short_number, tick_time, values};
 use crate::drawing::font;
 use crate::drawing::scale::Scale;
 use crate::drawing::sheet::{Anchor, Rect, Sheet};
@@ -13,6 +13,7 @@ use crate::drawing::theme::{Colour, Shape};
 use crate::experiments::sweep::Sweep;
 use crate::experiments::sweep::compare::{self, BetterOrWorse};
 use crate::statistics::{Compared, Difference, Finding};
+use crate::text::capitalized;
 
 /// The statistics that can get a panel, most important first.
 const COMPARED: [(Measure, Compared); 5] = [

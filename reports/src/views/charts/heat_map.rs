@@ -5,10 +5,11 @@ use redrill_sim::scenario::Measure;
 use super::colour_scale::{colour, text_on};
 use super::frame::{Frame, Look};
 use super::line::ends;
-use super::words::{advised, capitalized, facts, short_number, tick_time};
+use super::words::{advised, facts, short_number, tick_time};
 use crate::drawing::font;
 use crate::drawing::sheet::{Anchor, Rect, Sheet, TextStyle};
 use crate::experiments::sweep::{DAYS_PER_YEAR, Statistics, Sweep};
+use crate::text::capitalized;
 
 /// The statistic that a heat map shows.
 #[derive(Clone, Copy, PartialEq, Debug)]

@@ -4,14 +4,14 @@ use tiny_sort::stable::sort_by;
 
 use super::frame::{Dash, Frame, Key, Look};
 use super::line::{Point, ends, scale_of_times};
-use super::words::{capitalized, facts, marked_values, measure, short_number, tick_time};
+use super::words::{facts, marked_values, measure, short_number, tick_time};
 use crate::drawing::font;
 use crate::drawing::scale::Scale;
 use crate::drawing::sheet::{Anchor, Rect, Sheet};
 use crate::drawing::theme::{Colour, Shape, Theme};
 use crate::experiments::sweep::{DAYS_PER_YEAR, Pareto, Sweep};
 use crate::statistics::Bound;
-use crate::text::counted;
+use crate::text::{capitalized, counted};
 
 const HEIGHT: f64 = 400.0;
 

@@ -58,14 +58,6 @@ pub(super) fn measure(measure: Measure) -> String {
     measure.name().replace('-', " ")
 }
 
-/// Capitalizes the first letter.
-pub(super) fn capitalized(words: &str) -> String {
-    let mut letters = words.chars();
-    letters.next().map_or_else(String::new, |first| {
-        first.to_uppercase().chain(letters).collect()
-    })
-}
-
 /// Formats a time on an axis: `0`, `20 ms`, `1.5 s`, `10 min`.
 pub(super) fn tick_time(ms: f64) -> String {
     match ms.abs() {

@@ -79,14 +79,12 @@ impl LiveRun {
         let lost = |run: &&RunSummary| run.measures.as_ref().map_or(0, |run| run.lost_acked_writes);
         let losing = summary.runs.iter().filter(|run| lost(run) > 0);
         let failed = summary.failed_seeds();
-        let most_lost = losing.clone().max_by_key(lost).map(|run| run.seed);
+        let most_lost = losing.max_by_key(lost).map(|run| run.seed);
         let worst = most_lost
             .filter(|seed| failed.is_empty() || failed.contains(seed))
             .or(failed.first().copied());
         let basis = html! {
-            "This covers " (summary.runs.len()) " seeds; " (failed.len()) " failed"
-            @if let count @ 1.. = losing.count() { ", and writes were lost in " (count) }
-            ". Below is seed " (shown) " on " (summary.engine) ". "
+            "Below is seed " (shown) " on " (summary.engine) ". "
             @if let Some(seed) = worst.filter(|seed| *seed != shown) {
                 button type="button" data-seed=(seed) { "Open the worst" }
             }

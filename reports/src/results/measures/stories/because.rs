@@ -52,10 +52,12 @@ pub enum Because {
 impl Because {
     pub(super) fn of_obstacle(obstacle: &Obstacle) -> Vec<Self> {
         vec![match obstacle {
-            Obstacle::NoReplica | Obstacle::ReplicasLeft(_) => Self::NoReplica,
+            Obstacle::NoReplica => Self::NoReplica,
             Obstacle::Migrated(..) => Self::ReplicaMigration,
             Obstacle::NoQuorum(_) => Self::NoQuorum,
-            Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority => Self::ReplicaAbsent,
+            Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority | Obstacle::ReplicasLeft(_) => {
+                Self::ReplicaAbsent
+            }
             Obstacle::Forgotten(_) => Self::Forgotten,
             Obstacle::SlowVoters(..) => Self::NodeTimeout,
             Obstacle::Displaced => Self::NewNodeId,

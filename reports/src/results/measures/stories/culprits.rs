@@ -54,7 +54,12 @@ impl Group<'_> {
 
     /// The one right after which a running master began to refuse writes, such as `CLUSTER FORGET`.
     fn command_before(&self, stretch: &Stretch) -> Option<Fault> {
-        let at_us = stretch.span.from_us;
+        let State::Down(cause) = stretch.state else {
+            return None;
+        };
+        // Slots can move to a master that has refused writes for long.
+        let whole = self.history.nodes.whole(stretch.node, cause, stretch.span);
+        let at_us = whole.unwrap_or(stretch.span).from_us;
         let command = self
             .history
             .last_fault(stretch.node, FaultKind::Run, at_us)?;

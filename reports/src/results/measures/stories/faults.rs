@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_sim::network::Port;
 use redrill_sim::scenario::{CrashKind, RESTART_TAKES_US, StallKind};
 use redrill_sim::trace::{
-    Event, FaultEvent, FaultKind, FaultSource, FaultTargets, NodeNumber, PauseKind, Record,
+    Event, FaultEvent, FaultKind, FaultSource, FaultTargets, NodeNumber, PauseKind, ProcessChange,
+    Record,
 };
 use redrill_sim::weather::WeatherKind;
 
@@ -95,7 +96,12 @@ impl Log<'_> {
                     Cause::Stalled(PauseKind::DebugSleep),
                     active,
                 );
-                Injected::Sleep(nodes, lasts_us.and(sleep).map(Span::length_us))
+                // A crash can end it early.
+                let has_woken = |sleep: &Span| {
+                    self.find(sleep.to_us, |event| matches!(event, Event::Process { node, change: ProcessChange::Resumed } if *node == nodes[0])).is_some()
+                };
+                let slept_us = lasts_us.and(sleep).filter(has_woken).map(Span::length_us);
+                Injected::Sleep(nodes, slept_us)
             }
             FaultKind::Stall(StallKind::Sigstop) => Injected::Freeze(victims()),
             FaultKind::FullDisk => Injected::FullDisk(nodes),
@@ -163,6 +169,7 @@ impl Log<'_> {
                 .map(|host| host - first_client)
                 .collect(),
             zone: zone.and_then(|zone| header.zones.get(zone).cloned()),
+            zones: header.zones.len(),
         }
     }
 
@@ -182,20 +189,49 @@ impl Log<'_> {
         })
     }
 
-    /// Those that came before the last of these events. The end of a pause is in the story of its node.
-    pub(super) fn ends_of_faults(&self, moments: &[Moment]) -> Vec<Moment> {
-        let last_ms = moments
+    /// Those that came before the last of these events, or before `until_us`. The end of a pause is in the story of its node.
+    pub(super) fn ends_of_faults(&self, moments: &[Moment], until_us: u64) -> Vec<Moment> {
+        let times = moments
             .iter()
-            .map(|moment| moment.at_ms)
-            .fold(0.0, f64::max);
-        let ends = moments
-            .iter()
-            .filter(|moment| moment.kind == Kind::Fault)
-            .filter_map(|moment| self.end_of_fault(moment.record));
+            .map(|moment| self.record(moment.record).at_us);
+        let last_us = times.fold(until_us, u64::max);
+        let faults = moments.iter().filter(|moment| moment.kind == Kind::Fault);
+        let ends = faults.filter_map(|moment| {
+            self.end_of_fault(moment.record)
+                .or_else(|| self.restart_of_replicas(moment))
+        });
         ends.filter(|end| {
-            end.at_ms <= last_ms && !matches!(end.fact, StoryFact::Fault(Injected::WakeUp(_)))
+            self.record(end.record).at_us <= last_us
+                && !matches!(end.fact, StoryFact::Fault(Injected::WakeUp(_)))
+                && moments
+                    .iter()
+                    .all(|told| told.kind != Kind::Replicas || told.record != end.record)
         })
         .collect()
+    }
+
+    /// After a crash that has hit no master. The return of a master is in the story of its outage.
+    pub(super) fn restart_of_replicas(&self, fault: &Moment) -> Option<Moment> {
+        let StoryFact::Fault(Injected::Crash(victims, _)) = &fault.fact else {
+            return None;
+        };
+        let first = *victims.others.first()?;
+        if !victims.masters.is_empty() {
+            return None;
+        }
+        let crashed_us = self.record(fault.record).at_us;
+        let index = self.start(
+            first,
+            Span::new(
+                crashed_us + 1,
+                self.history.times.healed_us().max(crashed_us + 2) - 1,
+            ),
+        )?;
+        let at_us = self.record(index).at_us;
+        let mut nodes = victims.others.clone();
+        nodes.retain(|node| self.start(*node, Span::new(at_us, at_us)).is_some());
+        let fact = StoryFact::Fault(Injected::Start(nodes.clone()));
+        Some(self.moment(index, Kind::Change, &nodes, fact))
     }
 
     /// `None` unless the step that begins with this record has a length, and ends before the drill does.

@@ -45,6 +45,7 @@ impl Group<'_> {
             delay: self.delay(),
             cause: self.origin(log),
             refusal: self.refusal(),
+            has_replica: self.has_replica(),
             is_told: outage.is_knock_on()
                 && outage.failovers.is_empty()
                 && self
@@ -52,6 +53,11 @@ impl Group<'_> {
                     .notable_outages()
                     .any(|other| other.covers(outage)),
         }
+    }
+
+    fn has_replica(&self) -> bool {
+        let mut absences = self.all.iter().flat_map(|course| &course.outage.absence);
+        absences.all(|absence| !absence.replicas.is_empty())
     }
 
     fn scope(&self) -> Scope {
@@ -130,10 +136,18 @@ impl Group<'_> {
         match (reads.served, reads.failed) {
             (0, _) => None,
             (_, 0) => Some(Reads::Worked),
-            _ => self
-                .read_gap_us()
-                .filter(|us| (NOTABLE_US..span.length_us()).contains(us))
-                .map(Reads::FailedFor),
+            _ => {
+                let failing_us = reads.failing.map_or(0, Span::length_us);
+                let gap_us = self
+                    .read_gap_us()
+                    .filter(|us| failing_us <= us + NOTABLE_US);
+                match gap_us {
+                    Some(us) => (NOTABLE_US..span.length_us())
+                        .contains(&us)
+                        .then_some(Reads::FailedFor(us)),
+                    None => Some(Reads::SomeFailed),
+                }
+            }
         }
     }
 
@@ -170,7 +184,7 @@ impl Group<'_> {
     }
 
     /// As with `cluster-allow-reads-when-down`.
-    fn others_serve_reads(&self) -> bool {
+    pub(super) fn others_serve_reads(&self) -> bool {
         let all = self.knock_ons().into_iter();
         let mut reads = all
             .map(|other| {
@@ -207,7 +221,8 @@ impl Group<'_> {
             Ending::Moved => Resolution::Moved(winners),
             Ending::BackSoon
                 if outage.main.state == State::Down(Cause::Unreachable)
-                    || is_mostly_knock_on(outage) =>
+                    || is_mostly_knock_on(outage)
+                    || !self.has_replica() =>
             {
                 return None;
             }
@@ -252,8 +267,12 @@ impl Group<'_> {
             let outage = course.outage;
             let own = course.further.iter().filter(|stretch| {
                 !stretch.state.is_master_lost()
-                    && (stretch.state != State::Down(Cause::WritesPaused)
-                        || outage.absence.is_none())
+                    && stretch.state != State::Down(Cause::Rejoining)
+                    && (outage.absence.is_none()
+                        || !matches!(
+                            stretch.state,
+                            State::Down(Cause::WritesPaused | Cause::NoOwner)
+                        ))
                     && (outage.is_knock_on()
                         || course.ending == Ending::BackSoon
                         || !stretch.state.is_knock_on())

@@ -4,6 +4,7 @@ use redrill_node::{Fact, FailCleared};
 use redrill_sim::succession::LONGEST_REJOIN_US;
 use redrill_sim::trace::Event;
 
+use super::moments::AT_ONCE_US;
 use super::{Because, Group, Log, Moment, StoryEventKind as Kind};
 use crate::history::{Cause, NOTABLE_US, Outage, Span, State};
 use crate::results::facts::{ClusterFact, MasterFact, StoryFact};
@@ -47,12 +48,15 @@ impl<'a> Group<'a> {
                     .iter()
                     .copied()
                     .filter(|other| other.span.from_us < first.span.from_us + NOTABLE_US);
-                let masters: Vec<_> = at_once
+                let mut masters: Vec<_> = at_once
                     .clone()
                     .map(|other| other.stretches[0].node)
                     .collect();
+                masters.sort_unstable();
                 let fact = if cause == Cause::NoCoverage && self.is_everything(at_once) {
-                    StoryFact::Cluster(ClusterFact::LacksCoverage)
+                    StoryFact::Cluster(ClusterFact::LacksCoverage {
+                        serves_reads: self.others_serve_reads(),
+                    })
                 } else {
                     StoryFact::Master(masters.clone(), MasterFact::Refuses(cause))
                 };
@@ -76,7 +80,9 @@ impl<'a> Group<'a> {
             return Vec::new();
         };
         let end_us = last.span.to_us;
-        let is_down = |other: &Outage| (other.span.from_us..other.span.to_us).contains(&end_us);
+        // Otherwise the line with the end would also have the next outage.
+        let is_down =
+            |other: &Outage| other.span.from_us < end_us + AT_ONCE_US && end_us < other.span.to_us;
         let is_over = !last.length.is_lower_bound && !self.history.outages.iter().any(is_down);
         // A promotion says that the winner serves, and so does the end of a pause.
         let is_untold = |outage: &&Outage| {

@@ -9,9 +9,10 @@ use super::{Because, StoryEventKind as Kind};
 use crate::results::facts::StoryFact;
 
 /// Events that are so close to the first of a line share its time.
-const AT_ONCE_MS: f64 = 100.0;
+pub(super) const AT_ONCE_US: u64 = 100_000;
+const AT_ONCE_MS: f64 = AT_ONCE_US as f64 / 1000.0;
 
-/// The same about several masters is told once, at the last of them, if they are so close.
+/// The same about several masters is told once, if they are so close.
 const TOGETHER_MS: f64 = 2000.0;
 
 /// A longer story loses its details.
@@ -96,7 +97,14 @@ pub(crate) fn arranged(mut all: Vec<Moment>) -> Vec<Moment> {
             continue;
         }
         if let Some(index) = (recent..kept.len()).find(|index| moment.joins(&kept[*index])) {
-            kept.remove(index);
+            let earlier = kept.remove(index);
+            // The first mark has effects of its own, which must not come before their cause.
+            if moment.kind == Kind::MarkedFail {
+                moment.record = earlier.record;
+                moment.at_ms = earlier.at_ms;
+                kept.insert(index, moment);
+                continue;
+            }
         }
         kept.push(moment);
     }

@@ -72,9 +72,8 @@ impl<'a> Loss<'a> {
                 .restart()
                 .zip(self.history.times.healed_us)
                 .is_some_and(|(absence, healed_us)| {
-                    self.log
-                        .start(absence.node, Span::new(healed_us, healed_us))
-                        .is_some()
+                    let end = Span::new(healed_us, healed_us);
+                    absence.span.contains(healed_us) && self.log.start(absence.node, end).is_some()
                 }),
             emptied: self
                 .heir()
@@ -87,7 +86,7 @@ impl<'a> Loss<'a> {
         }
         moments.extend(self.first_write());
         moments.extend(self.end(&lost));
-        moments.extend(self.log.ends_of_faults(&moments));
+        moments.extend(self.log.ends_of_faults(&moments, 0));
         Tale::new(Subject::Loss(lost), moments)
     }
 
@@ -275,12 +274,11 @@ impl<'a> Loss<'a> {
     fn why_not_in_files(&self, absence: &Absence) -> Option<WhyLost> {
         let header = &self.history.trace.header;
         let info = header.nodes.get(usize::from(absence.node))?;
-        if absence.is_displaced
-            || self
-                .history
-                .last_fault(absence.node, FaultKind::Run, absence.span.to_us)
-                .is_some()
-        {
+        let mut commands = self.log.rare(Span::new(0, absence.span.to_us));
+        let has_changed = commands.any(|(_, record)| {
+            matches!(&record.event, Event::Operator { node, command, .. } if *node == absence.node && changes_persistence(command))
+        });
+        if absence.is_displaced || has_changed {
             return None;
         }
         let policy = info
@@ -290,7 +288,9 @@ impl<'a> Loss<'a> {
         Some(if info.persistent {
             WhyLost::NotOnDisk(policy.map_or("everysec", String::as_str).to_owned())
         } else if self.is_empty(absence.node, absence.span.to_us) {
-            WhyLost::NoPersistence
+            WhyLost::NoPersistence {
+                has_replica: !absence.replicas.is_empty(),
+            }
         } else {
             WhyLost::NotInSnapshot
         })
@@ -305,7 +305,9 @@ impl<'a> Loss<'a> {
                 self.log.find(written_us, |_| true)?,
                 Kind::Losing,
                 self.first.node?,
-                MasterFact::WritesLate,
+                MasterFact::WritesLate {
+                    for_us: self.last.acknowledged_us.saturating_sub(written_us),
+                },
             ));
         }
         let fact = MasterFact::Lacks {
@@ -366,4 +368,13 @@ impl<'a> Loss<'a> {
         moments.push(end.because(Because::of_loss(self.first.cause)));
         moments
     }
+}
+
+fn changes_persistence(command: &str) -> bool {
+    let mut words = command.split_whitespace();
+    words.any(|word| {
+        ["appendonly", "appendfsync"]
+            .iter()
+            .any(|name| word.eq_ignore_ascii_case(name))
+    })
 }

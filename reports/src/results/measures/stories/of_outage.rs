@@ -2,7 +2,7 @@
 
 use redrill_node::Fact;
 use redrill_sim::succession::CRON_US;
-use redrill_sim::trace::{Event, PauseKind};
+use redrill_sim::trace::{Event, FaultKind, PauseKind};
 
 use super::course::{Course, Ending};
 use super::{Because, Group, Log, Moment, StoryEventKind as Kind, Subject, Tale, replicas};
@@ -39,7 +39,7 @@ impl Group<'_> {
         moments.extend(self.starts_of_knock_ons(log));
         moments.extend(self.obstacle(log));
         moments.extend(self.ends(log));
-        moments.extend(log.ends_of_faults(&moments));
+        moments.extend(log.ends_of_faults(&moments, self.first.outage.measured().to_us));
         Tale::new(
             Subject::Outage(Box::new(self.impact(log)), self.indexes.clone()),
             moments,
@@ -84,6 +84,12 @@ impl Group<'_> {
                 | Cause::Unreachable
                 | Cause::Stalled(PauseKind::DebugSleep | PauseKind::Sigstop),
             ) if stretch.fault.is_some() => return None,
+            // The other nodes still take the old id for the owner, and a shutdown always pauses writes.
+            State::Down(Cause::NoOwner | Cause::WritesPaused)
+                if course.outage.absence.is_some() =>
+            {
+                return None;
+            }
             State::Down(Cause::Rejoining)
                 if stretch.total_us < USUAL_REJOIN_US && stretch != course.outage.main =>
             {
@@ -203,7 +209,8 @@ impl Group<'_> {
             && history
                 .elections
                 .longest_without_quorum(Span::new(from_us, at_us))
-                .is_none();
+                .is_none()
+            && !self.has_slow_voter(Span::new(from_us, at_us));
         let detection = has_waited.then(|| Detection {
             timeout_us,
             rest_us: at_us - from_us - timeout_us,
@@ -215,6 +222,16 @@ impl Group<'_> {
             MasterFact::MarkedFail(detection),
         );
         Some(moment.because(has_waited.then_some(Because::NodeTimeout)))
+    }
+
+    /// Whether a master that must agree had slow or lossy links.
+    fn has_slow_voter(&self, span: Span) -> bool {
+        let outage = self.first.outage;
+        let voters = self.history.slots.owners(span.from_us).into_iter();
+        let mut faults = voters
+            .filter(|voter| *voter != outage.main.node)
+            .filter_map(|voter| self.history.link_fault(voter, span));
+        faults.any(|fault| fault.kind == FaultKind::Degrade)
     }
 
     /// Who has the slots afterwards, and what becomes of the old master.

@@ -25,7 +25,13 @@ impl Log<'_> {
         }
         let mut moments = Vec::new();
         for fault in steps {
-            moments.extend(self.fault(fault.record));
+            let began = self.fault(fault.record);
+            moments.extend(
+                began
+                    .as_ref()
+                    .and_then(|began| self.restart_of_replicas(began)),
+            );
+            moments.extend(began);
             moments.extend(self.end_of_fault(fault.record));
         }
         for won in history

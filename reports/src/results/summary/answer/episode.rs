@@ -9,9 +9,9 @@ const MOST_OUTAGES: usize = 2;
 
 #[derive(Default)]
 pub(super) struct Episode<'a> {
-    /// The worst first.
-    pub(super) tales: Vec<&'a Tale>,
-    /// Among all stories of the run.
+    /// All stories of the run.
+    all: &'a [Tale],
+    /// Those that are told, the worst first.
     pub(super) indexes: Vec<usize>,
     /// Without the causes of delays and losses, which are not about one moment.
     pub(super) moments: Vec<Moment>,
@@ -19,68 +19,55 @@ pub(super) struct Episode<'a> {
 
 impl<'a> Episode<'a> {
     pub(super) fn of(run: Shown<'a>) -> Self {
-        let facts = run.facts;
-        let largest_loss = facts.tales.iter().find(|tale| tale.lost().is_some());
-        let mut tales: Vec<&Tale> = facts
-            .worst_outage()
-            .map(|(tale, _)| tale)
-            .into_iter()
-            .collect();
-        let first: Vec<&Tale> = tales.iter().copied().chain(largest_loss).collect();
-        let is_related = |tale: &&Tale| first.iter().any(|other| overlap(tale, other));
-        let others = facts
-            .outages()
-            .map(|(tale, _)| tale)
-            .filter(|tale| !std::ptr::eq(*tale, first[0]));
-        tales.extend(others.filter(is_related).take(MOST_OUTAGES - 1));
-        tales.extend(
-            facts
-                .tales
-                .iter()
-                .filter(|tale| tale.lost().is_some())
-                .filter(is_related),
-        );
-        // A cluster that stays down has the story of its outage.
-        let violation = facts
-            .tales
-            .iter()
-            .find(|tale| matches!(tale.subject, Subject::Violation(..)));
-        let told = if run.summary.is_down() {
-            None
-        } else {
-            violation
+        let (facts, all) = (run.facts, &run.facts.tales[..]);
+        let worst = facts.worst_outage().map(|(index, _)| index);
+        let losses = (0..all.len()).filter(|index| all[*index].lost().is_some());
+        let main: Vec<usize> = worst.into_iter().chain(losses.clone().next()).collect();
+        let is_related = |index: &usize| {
+            main.contains(index) || main.iter().any(|other| overlap(&all[*index], &all[*other]))
         };
-        let moments = tales
+        let outages = facts.outages().map(|(index, _)| index);
+        let others = outages
+            .filter(|index| Some(*index) != worst)
+            .filter(is_related);
+        let mut indexes: Vec<usize> = worst.into_iter().chain(others).take(MOST_OUTAGES).collect();
+        indexes.extend(losses.filter(is_related));
+        let mut moments: Vec<&Moment> = indexes
             .iter()
-            .copied()
-            .chain(told)
-            .flat_map(|tale| &tale.moments)
-            .chain(&facts.steps);
-        let moments = arranged(
-            moments
-                .filter(|moment| is_event(&moment.fact))
-                .cloned()
-                .collect(),
-        );
-        tales.extend(violation);
-        let indexes = (0..facts.tales.len()).filter(|index| {
-            tales
-                .iter()
-                .any(|tale| std::ptr::eq(*tale, &facts.tales[*index]))
-        });
+            .flat_map(|index| &all[*index].moments)
+            .collect();
+        let violation = all
+            .iter()
+            .position(|tale| matches!(tale.subject, Subject::Violation(..)));
+        if let Some(index) = violation {
+            indexes.push(index);
+            // A cluster that stays down has the story of its outage.
+            if !run.summary.is_down() {
+                moments.extend(&all[index].moments);
+            }
+        }
+        moments.extend(&facts.steps);
+        moments.retain(|moment| is_event(&moment.fact));
         Self {
-            indexes: indexes.collect(),
-            tales,
-            moments,
+            all,
+            indexes,
+            moments: arranged(moments.into_iter().cloned().collect()),
         }
     }
 
-    pub(super) fn outages(&self) -> impl Iterator<Item = &'a Impact> {
-        self.tales.iter().filter_map(|tale| tale.impact())
+    pub(super) fn tales(&self) -> impl Iterator<Item = &'a Tale> {
+        self.indexes.iter().map(|index| &self.all[*index])
+    }
+
+    /// Each with the index of its story.
+    pub(super) fn outages(&self) -> impl Iterator<Item = (usize, &'a Impact)> {
+        self.indexes
+            .iter()
+            .filter_map(|index| Some((*index, self.all[*index].impact()?)))
     }
 
     pub(super) fn losses(&self) -> impl Iterator<Item = &'a Lost> {
-        self.tales.iter().filter_map(|tale| tale.lost())
+        self.tales().filter_map(Tale::lost)
     }
 }
 
@@ -105,5 +92,5 @@ fn overlap(one: &Tale, other: &Tale) -> bool {
             .zip(late.moments.iter().find(|moment| is_event(&moment.fact)));
         ends.is_none_or(|(last, first)| last.at_ms < first.at_ms)
     };
-    std::ptr::eq(one, other) || !is_before(one, other) && !is_before(other, one)
+    !is_before(one, other) && !is_before(other, one)
 }

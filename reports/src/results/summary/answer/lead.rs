@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::scenario::{Measure, Statistic};
 
-use super::{Assessment, Episode, Shown};
+use super::{Assessment, Episode, RunSummary, Shown};
 use crate::results::facts::{Access, Aside, End, Felt, Impact, Resolution, Scope};
 use crate::results::measures::{Measures, programs};
 use crate::results::summary::explanations::quiet_failovers;
@@ -50,9 +50,10 @@ impl Lead {
     }
 }
 
-impl<'a> Assessment<'a> {
+impl RunSummary {
+    /// What went wrong with the user's code, and its last output.
     pub(super) fn program(&self) -> Option<(Said, Vec<String>)> {
-        let worst = programs::worst(self.measures().flat_map(|run| &run.programs));
+        let worst = programs::worst(self.measures.iter().flat_map(|run| &run.programs));
         let of_script = self.unmeasured_error().map(programs::saved_headline);
         let (sentence, output) = of_script.or_else(|| worst?.headline())?;
         Some((
@@ -60,7 +61,9 @@ impl<'a> Assessment<'a> {
             output.into_iter().map(str::to_owned).collect(),
         ))
     }
+}
 
+impl<'a> Assessment<'a> {
     pub(super) fn lead(&self, shown: Option<Shown<'a>>, episode: &Episode<'_>) -> Lead {
         let felt = match (shown, self.runs.len()) {
             (Some(shown), 1) => self.of_one_run(shown, episode),
@@ -88,13 +91,15 @@ impl<'a> Assessment<'a> {
 
     fn of_one_run(&self, run: Shown<'_>, episode: &Episode<'_>) -> Vec<Said> {
         let names = &run.facts.names;
-        let mut told: Vec<&Impact> = episode.outages().collect();
-        told.dedup_by(|later, worse| later.down.scope == worse.down.scope);
+        let mut told: Vec<_> = episode.outages().collect();
+        told.dedup_by(|(_, later), (_, worse)| {
+            later.down.scope == worse.down.scope || later.is_like(worse)
+        });
         if told.is_empty() {
             return self.without_outage(run);
         }
         let mut all: Vec<Said> = Vec::new();
-        for said in told.iter().flat_map(|impact| impact.said(names)) {
+        for said in told.iter().flat_map(|(_, impact)| impact.said(names)) {
             if !all.contains(&said) {
                 all.push(said);
             }
@@ -102,22 +107,19 @@ impl<'a> Assessment<'a> {
         let untold = run
             .facts
             .outages()
-            .filter(|(_, impact)| !told.iter().any(|other| std::ptr::eq(*other, *impact)));
-        let longest_us = untold
-            .clone()
-            .map(|(_, impact)| impact.down.longest_us)
-            .max();
-        all.extend(longest_us.map(|longest_us| lead::more_outages(untold.count(), longest_us)));
+            .filter(|(index, _)| told.iter().all(|(other, _)| other != index));
+        let untold: Vec<&Impact> = untold.map(|(_, impact)| impact).collect();
+        if let Some(longest_us) = untold.iter().map(|impact| impact.longest_us()).max() {
+            let scope = Scope::union(untold.iter().map(|impact| &impact.down.scope));
+            all.push(lead::more_outages(untold.len(), &scope, longest_us, names));
+        }
         all.extend(quiet_failovers(run.measures).take(MOST_ASIDES));
         all
     }
 
     fn without_outage(&self, run: Shown<'_>) -> Vec<Said> {
         let mut all = Vec::new();
-        if self.runs.len() == 1 {
-            all.extend(in_lead(run).flat_map(|aside| aside.said(&run.facts.names)));
-        }
-        if all.is_empty() {
+        if self.runs.len() > 1 || !is_about_cuts(run) {
             let [total, ok] = [
                 |run: &Measures| run.operations.total,
                 |run: &Measures| run.operations.ok,
@@ -128,6 +130,9 @@ impl<'a> Assessment<'a> {
                 failed if self.runs.len() > 1 => rows::failed_commands(failed, total, &[]),
                 _ => run.failed_commands(),
             });
+        }
+        if self.runs.len() == 1 {
+            all.extend(stranded(run).flat_map(|aside| aside.said(&run.facts.names)));
         }
         let longest = self.statistic(Measure::CoverageGap, Statistic::Max);
         all.extend(
@@ -155,7 +160,10 @@ impl<'a> Assessment<'a> {
         };
         let count =
             |has: fn(&Impact) -> bool| worst.iter().filter(|impact| has(impact)).count() as u64;
-        let felt = if worst.iter().all(|impact| impact.felt == first.felt) {
+        let felt = if worst
+            .iter()
+            .all(|impact| impact.felt == first.felt && impact.longer_gap.is_none())
+        {
             Some(first.felt)
         } else {
             let writes_failed =
@@ -180,13 +188,16 @@ impl<'a> Assessment<'a> {
             felt,
             shortest_us: worst
                 .iter()
-                .map(|impact| impact.down.longest_us)
+                .map(|impact| impact.longest_us())
                 .fold(u64::MAX, u64::min),
             longest_us: worst
                 .iter()
-                .map(|impact| impact.down.longest_us)
+                .map(|impact| impact.longest_us())
                 .fold(0, u64::max),
-            unfinished: count(|impact| impact.down.end != End::Recovered),
+            unfinished: count(|impact| {
+                impact.down.end != End::Recovered
+                    || impact.longer_gap.is_some_and(|gap| gap.is_lower_bound)
+            }),
             without_failover: count(|impact| {
                 matches!(
                     impact.resolution,
@@ -255,26 +266,32 @@ impl<'a> Assessment<'a> {
             .any(|run| run.later().unchecked_writes.is_some());
         Some(if has_unchecked {
             losses::nothing_of_clients()
+        } else if self.result(Invariant::D) == Some(RuleResult::NotTested) {
+            losses::no_writes()
         } else {
             losses::nothing()
         })
     }
 }
 
-/// What only clients have felt is the answer for a run without an outage.
-pub(super) fn in_lead(run: Shown<'_>) -> impl Iterator<Item = &Aside> {
-    let has_outage = run.facts.worst_outage().is_some();
-    stranded(run).filter(move |_| !has_outage)
+/// A cut has one length, which says more than the count of failed commands. Bad links make many short times of failures.
+pub(super) fn is_about_cuts(run: Shown<'_>) -> bool {
+    stranded(run)
+        .filter_map(Aside::stranded)
+        .any(|stranded| stranded.cut.is_some())
 }
 
-/// A client that is cut off fails again after each failover. That is still one cut.
+/// The longest of each kind. A client that is cut off fails again after each failover, and that is still one cut.
 pub(super) fn stranded(run: Shown<'_>) -> impl Iterator<Item = &Aside> {
-    let mut cuts = Vec::new();
+    let mut kinds = Vec::new();
     let is_new = move |aside: &&Aside| {
         aside.stranded().is_some_and(|stranded| {
-            let cut = stranded.cut.map(|cut| (stranded.clients.clone(), cut));
-            let is_new = cut.is_none() || !cuts.contains(&cut);
-            cuts.push(cut);
+            let kind = (
+                stranded.clients.clone(),
+                stranded.cut.ok_or(stranded.hurdle),
+            );
+            let is_new = !kinds.contains(&kind);
+            kinds.push(kind);
             is_new
         })
     };

@@ -10,8 +10,6 @@ mod rows;
 mod text;
 mod verdict;
 
-use std::cmp::Reverse;
-
 use self::episode::Episode;
 use super::{Assessment, DrillOutcome, Invocation, RunSummary, Summary, command_line};
 use crate::results::facts::{ClusterFact, StoryFact};
@@ -105,7 +103,7 @@ impl<'a> Shown<'a> {
     }
 
     fn outage_us(self) -> Option<u64> {
-        Some(self.facts.worst_outage()?.1.down.longest_us)
+        Some(self.facts.worst_outage()?.1.longest_us())
     }
 }
 
@@ -113,9 +111,7 @@ impl Summary {
     #[doc(hidden)]
     #[must_use]
     pub fn answer(&self, asker: Asker<'_>) -> Answer {
-        let mut answer = self
-            .assessment()
-            .answer_about(self.failed_seeds().first().copied(), asker);
+        let mut answer = self.assessment().answer_about(self.worst_seed(), asker);
         let basis = words::verdict::basis(&self.engine, self.world == "real", &self.seeds);
         answer.verdict.extend(basis);
         self.add_failed_seeds(&mut answer);
@@ -154,14 +150,15 @@ impl<'a> Assessment<'a> {
         self.answer_about(None, asker)
     }
 
-    fn answer_about(&self, failed_seed: Option<u64>, asker: Asker<'_>) -> Answer {
-        let example = self.example(failed_seed);
+    fn answer_about(&self, seed: Option<u64>, asker: Asker<'_>) -> Answer {
+        let example = self.example(seed);
         let shown = example.map(|(shown, _)| shown);
         let episode = shown.map(Episode::of).unwrap_or_default();
-        let (program, output) = shown
-            .and_then(|shown| Assessment::new([shown.summary], &[]).program())
-            .or_else(|| self.program())
-            .unzip();
+        let mut runs = shown
+            .map(|shown| shown.summary)
+            .into_iter()
+            .chain(self.runs.iter().copied());
+        let (program, output) = runs.find_map(RunSummary::program).unzip();
         let lead = self.lead(shown, &episode);
         let events = shown.map_or_else(Vec::new, |shown| {
             let each = lines(&episode.moments).map(|line| Events::of(line, &shown.facts.names));
@@ -197,31 +194,21 @@ impl<'a> Assessment<'a> {
         self.runs.iter().copied().filter_map(Shown::of)
     }
 
-    fn example(&self, failed_seed: Option<u64>) -> Option<(Shown<'a>, Example)> {
-        let all = self.shown_runs();
-        let lost = |run: &Shown<'_>| run.measures.lost_acked_writes;
-        let slowest = all
-            .clone()
-            .filter(|run| run.outage_us().is_some())
-            .min_by_key(|run| Reverse(run.outage_us()));
-        let lost_most = all
-            .clone()
-            .filter(|run| lost(run) > 0)
-            .min_by_key(|run| Reverse(lost(run)));
-        let failed = all
-            .clone()
-            .find(|run| Some(run.summary.seed) == failed_seed);
-        let shown = failed.or(lost_most).or(slowest).or(all.clone().next())?;
-        let is_shown =
-            |run: Option<Shown<'_>>| run.is_some_and(|run| run.summary.seed == shown.summary.seed);
-        let why = if is_shown(lost_most) {
+    /// The run with this seed, or else the first, and what is special about it.
+    fn example(&self, seed: Option<u64>) -> Option<(Shown<'a>, Example)> {
+        let mut all = self.shown_runs();
+        let wanted = all.clone().find(|run| Some(run.summary.seed) == seed);
+        let shown = wanted.or_else(|| all.clone().next())?;
+        let lost = |run: Shown<'_>| run.measures.lost_acked_writes;
+        let why = if lost(shown) > 0 && all.clone().all(|run| lost(run) <= lost(shown)) {
             Example::LostMost
-        } else if is_shown(slowest) {
+        } else if shown.outage_us().is_some() && all.all(|run| run.outage_us() <= shown.outage_us())
+        {
             Example::Slowest
-        } else if is_shown(failed) {
-            Example::Failed
-        } else {
+        } else if self.outcome() == DrillOutcome::Pass {
             Example::Any
+        } else {
+            Example::Failed
         };
         Some((shown, why))
     }
@@ -234,12 +221,16 @@ impl Events {
             .iter()
             .filter(|moment| !is_end(moment))
             .chain(line.iter().filter(is_end));
+        let mut subject = &[][..];
+        let mut sentences = Vec::new();
+        for moment in in_order {
+            sentences.extend(moment.fact.said_after(subject, names));
+            subject = moment.fact.subject();
+        }
         Self {
             at_ms: line[0].at_ms,
             done_ms: line[line.len() - 1].at_ms,
-            sentences: in_order
-                .flat_map(|moment| moment.fact.said(names))
-                .collect(),
+            sentences,
         }
     }
 }
@@ -268,6 +259,11 @@ impl Answer {
             lines: vec![line],
             ..Row::new(label, Vec::new())
         });
+    }
+
+    pub fn sentences_of(&self, label: Label) -> impl Iterator<Item = &Said> {
+        let rows = self.rows.iter().filter(move |row| row.label == label);
+        rows.flat_map(|row| &row.sentences)
     }
 
     /// All that it says.

@@ -6,8 +6,8 @@ use super::{Asker, Assessment, Episode, Label, Row, Shown};
 use crate::history::{Cause, Obstacle, Unfit};
 use crate::results::expectations::ExpectationOutcome;
 use crate::results::facts::{
-    Delay, Impact, Injected, MasterFact, Remedy, ReplicaFact, Resolution, StoryFact, Trouble,
-    WhyLost,
+    Aside, Delay, Hurdle, Impact, Injected, MasterFact, Remedy, ReplicaFact, Resolution, StoryFact,
+    Trouble, WhyLost,
 };
 
 /// A master that pauses for more node-timeouts than this should be replaced.
@@ -56,9 +56,10 @@ impl Assessment<'_> {
             return vec![Remedy::LowerBusyThreshold];
         }
         let outage = episode.outages().next();
-        let for_outage = outage.map(|impact| self.for_outage(impact, episode));
+        let for_outage = outage.map(|(_, impact)| self.for_outage(run, impact, episode));
         let for_loss = episode.losses().next().map(|lost| for_loss(&lost.why));
         let mut all: Vec<Remedy> = for_outage.into_iter().chain(for_loss).collect();
+        all.extend(run.facts.asides.iter().find_map(for_aside));
         if all.is_empty() {
             let mut facts = episode.moments.iter().map(|moment| &moment.fact);
             let has_outrun_backlog = facts
@@ -69,24 +70,6 @@ impl Assessment<'_> {
                     .then_some(Remedy::WhatHelps),
             );
         }
-        // A failover is not normal if anything else is wrong.
-        let has_problem = run
-            .measures
-            .aftermath
-            .iter()
-            .any(|left| !left.problems.is_empty());
-        let has_bug = episode.tales.iter().any(|tale| tale.blame.is_some());
-        let has_side_effect = run.facts.asides.iter().any(|aside| {
-            matches!(
-                aside.trouble,
-                Trouble::Supervised { .. }
-                    | Trouble::LateProgram { .. }
-                    | Trouble::HeldProgram { .. }
-            )
-        });
-        if self.has_lost_data() || has_problem || has_bug || has_side_effect {
-            all.retain(|remedy| *remedy != Remedy::NormalFailover);
-        }
         if all.iter().any(|remedy| *remedy != Remedy::WhatHelps) {
             all.retain(|remedy| *remedy != Remedy::WhatHelps);
         }
@@ -94,7 +77,7 @@ impl Assessment<'_> {
         all
     }
 
-    fn for_outage(&self, impact: &Impact, episode: &Episode<'_>) -> Remedy {
+    fn for_outage(&self, run: Shown<'_>, impact: &Impact, episode: &Episode<'_>) -> Remedy {
         let is_planned = impact.cause.iter().any(|origin| {
             matches!(
                 origin.fault,
@@ -117,13 +100,14 @@ impl Assessment<'_> {
         let of_stop = (is_planned
             && impact.refusal.is_none()
             && is_alone
+            && impact.has_replica
             && !matches!(impact.resolution, Some(Resolution::ByCommand(_))))
         .then_some(Remedy::FailOverFirst);
         let of_failover = matches!(
             impact.resolution,
             Some(Resolution::Elected(_) | Resolution::ElectedAfterReturn { .. })
         )
-        .then(|| self.for_failover(impact, episode));
+        .then(|| self.for_failover(run, impact, episode));
         of_delay
             .or(of_refusal)
             .or(of_stop)
@@ -131,7 +115,20 @@ impl Assessment<'_> {
             .unwrap_or(Remedy::WhatHelps)
     }
 
-    fn for_failover(&self, impact: &Impact, episode: &Episode<'_>) -> Remedy {
+    /// Whether the answer has any bad news besides the outage.
+    fn has_other_trouble(&self, run: Shown<'_>, episode: &Episode<'_>) -> bool {
+        self.worst().is_some()
+            || self.has_lost_data()
+            || episode.tales().any(|tale| tale.blame.is_some())
+            || run
+                .facts
+                .outages()
+                .any(|(_, impact)| !impact.is_plain_failover())
+            || run.troubles().next().is_some()
+            || !run.problems(false).is_empty()
+    }
+
+    fn for_failover(&self, run: Shown<'_>, impact: &Impact, episode: &Episode<'_>) -> Remedy {
         let timeout_us = episode.moments.iter().find_map(|moment| {
             let StoryFact::Master(_, MasterFact::MarkedFail(detection)) = moment.fact else {
                 return None;
@@ -176,9 +173,7 @@ impl Assessment<'_> {
             {
                 Remedy::RideOutPause { pause_us }
             }
-            _ if has_failed && timeout_us.is_some() && self.worst().is_none() => {
-                Remedy::NormalFailover
-            }
+            _ if has_failed && !self.has_other_trouble(run, episode) => Remedy::NormalFailover,
             _ => Remedy::WhatHelps,
         }
     }
@@ -190,7 +185,7 @@ fn for_delay(delay: &Delay, impact: &Impact) -> Option<Remedy> {
         .as_ref()
         .and_then(|origin| origin.fault.victims());
     let placement = |otherwise| {
-        if victims.is_some_and(|hit| hit.zone.is_some()) {
+        if victims.is_some_and(|hit| hit.zone.is_some() && hit.zones < 3) {
             Remedy::ThreeZones
         } else {
             otherwise
@@ -234,12 +229,12 @@ fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
     match cause {
         Cause::DiskFailed => Some(Remedy::FreeDisk),
         Cause::OutOfMemory => Some(Remedy::RaiseMaxmemory),
-        Cause::TooFewReplicas => impact
-            .cause
-            .as_ref()?
-            .fault
-            .victims()
-            .map(|_| Remedy::SecondReplica),
+        Cause::TooFewReplicas => {
+            let hit = impact.cause.as_ref()?.fault.victims()?;
+            // Several replicas of one shard may have been enough for any single failure.
+            let is_single = hit.masters.len() + hit.others.len() == 1 || hit.zone.is_some();
+            is_single.then_some(Remedy::SecondReplica)
+        }
         Cause::Dead
         | Cause::Stalled(_)
         | Cause::Unreachable
@@ -252,9 +247,31 @@ fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
     }
 }
 
+fn for_aside(aside: &Aside) -> Option<Remedy> {
+    if matches!(
+        aside.trouble,
+        Trouble::Unfinished {
+            is_reshard: true,
+            ..
+        }
+    ) {
+        return Some(Remedy::LookForOpenSlots);
+    }
+    match aside.stranded()?.hurdle {
+        Hurdle::Wait => Some(Remedy::ReplicaForWait),
+        Hurdle::WrongNode => Some(Remedy::RefreshOnErrors),
+        Hurdle::NoContact
+        | Hurdle::OldAddress
+        | Hurdle::NoAddress
+        | Hurdle::NoConnection
+        | Hurdle::NoReply
+        | Hurdle::Errors => None,
+    }
+}
+
 fn for_loss(why: &WhyLost) -> Remedy {
     match why {
-        WhyLost::NoPersistence | WhyLost::NotInSnapshot => Remedy::Appendonly,
+        WhyLost::NoPersistence { .. } | WhyLost::NotInSnapshot => Remedy::Appendonly,
         WhyLost::NotOnDisk(policy) if policy != "always" => Remedy::FsyncAlways,
         WhyLost::NotOnDisk(_)
         | WhyLost::SplitBrain

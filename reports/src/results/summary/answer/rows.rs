@@ -5,7 +5,9 @@ use redrill_sim::checkers::{Invariant, RuleResult};
 use tiny_sort::stable::sort_by_key;
 
 use super::{Asker, Assessment, Episode, Label, Row, Shown, lead};
-use crate::results::facts::{Aside, Trouble};
+use crate::history::Cause;
+use crate::results::facts::{Aside, MasterFact, StoryFact, Trouble};
+use crate::results::measures::SideEffect;
 use crate::results::summary::explanations::problem;
 use crate::results::words::{Said, losses, rows};
 
@@ -13,13 +15,71 @@ use crate::results::words::{Said, losses, rows};
 const MOST: usize = 2;
 
 impl Shown<'_> {
+    /// Those that are left after the drill, if the cluster is down then, or if it is not.
+    pub(super) fn problems(self, is_down: bool) -> Vec<Said> {
+        let left = self
+            .measures
+            .aftermath
+            .iter()
+            .filter(|left| left.is_down == is_down);
+        let each = left.flat_map(|left| {
+            left.problems
+                .iter()
+                .take(MOST)
+                .map(move |each| problem(each, left))
+        });
+        each.map(Said::quote).collect()
+    }
+
+    /// What went wrong beside the outages. After a master was lost, its shard is always without a replica for some time.
+    pub(super) fn troubles(&self) -> impl Iterator<Item = &Aside> {
+        let follows_outage = |effect: &SideEffect| {
+            self.measures.outages.iter().any(|outage| {
+                let is_lost = outage.failed_over || outage.deserved_failover;
+                is_lost && outage.from_ms <= effect.from_ms + effect.lasted_ms
+            })
+        };
+        let all = self.facts.asides.iter().zip(&self.measures.side_effects);
+        all.filter_map(move |(aside, effect)| {
+            let is_about_replica = matches!(
+                aside.trouble,
+                Trouble::Unprotected { .. } | Trouble::ReplicaDetached { .. }
+            );
+            let is_news =
+                aside.stranded().is_none() && !(is_about_replica && follows_outage(effect));
+            is_news.then_some(aside)
+        })
+    }
+
+    fn also(self, episode: &Episode<'_>) -> Vec<Said> {
+        let names = &self.facts.names;
+        let is_untold = |aside: &&Aside| {
+            let Trouble::Supervised {
+                node,
+                times: 1,
+                has_ended: true,
+                is_pending: false,
+                ..
+            } = aside.trouble
+            else {
+                return true;
+            };
+            !episode.moments.iter().any(|moment| matches!(&moment.fact, StoryFact::Master(nodes, MasterFact::Probed(_)) if nodes.contains(&node)))
+        };
+        let untold = self.troubles().filter(is_untold).take(MOST);
+        let mut all: Vec<Said> = untold.flat_map(|aside| aside.said(names)).collect();
+        all.extend(self.problems(false));
+        if self.measures.has_evicted || self.measures.evicted_keys.is_some() {
+            all.push(losses::evicted(self.measures.evicted_keys));
+        }
+        all
+    }
+
     /// The answer begins with the first failure of the user's code.
     fn further_errors(self) -> Vec<Said> {
         let mut all: Vec<_> = self.measures.programs.iter().collect();
         sort_by_key(&mut all, |program| program.rank());
-        let has_failed_script = Assessment::new([self.summary], &[])
-            .unmeasured_error()
-            .is_some();
+        let has_failed_script = self.summary.unmeasured_error().is_some();
         let problems = all
             .into_iter()
             .flat_map(|program| &program.problems)
@@ -55,7 +115,7 @@ impl Assessment<'_> {
         all.push(Row::new(Label::Error, run.further_errors()));
         all.push(Row::new(Label::Why, self.why(run, episode)));
         all.push(Row::new(Label::Clients, self.of_clients(run)));
-        all.push(Row::new(Label::Also, self.also(run, episode)));
+        all.push(Row::new(Label::Also, run.also(episode)));
         all.extend(self.remedies(run, episode, asker));
         all
     }
@@ -64,15 +124,25 @@ impl Assessment<'_> {
         let names = &run.facts.names;
         let mut all = Vec::new();
         if self.runs.len() > 1 {
-            all.extend(episode.outages().flat_map(|impact| impact.reasons(names)));
+            all.extend(
+                episode
+                    .outages()
+                    .flat_map(|(_, impact)| impact.reasons(names)),
+            );
         }
-        let left = run.measures.aftermath.iter().filter(|left| left.is_down);
-        all.extend(left.flat_map(|left| {
-            left.problems
-                .iter()
-                .take(MOST)
-                .map(|each| Said::quote(problem(each, left)))
-        }));
+        // The lead has the error with which a running master refuses writes.
+        let has_error = episode.outages().any(|(_, impact)| {
+            matches!(
+                impact.refusal,
+                Some((
+                    _,
+                    Cause::OutOfMemory | Cause::DiskFailed | Cause::TooFewReplicas
+                ))
+            )
+        });
+        if !has_error {
+            all.extend(run.problems(true));
+        }
         let mut by_node = LiteMap::new();
         for lost in run.facts.losses() {
             if let Some(node) = lost.node {
@@ -93,12 +163,7 @@ impl Assessment<'_> {
             }
         }
         all.extend(causes);
-        all.extend(
-            episode
-                .tales
-                .iter()
-                .filter_map(|tale| Some(tale.blame?.said())),
-        );
+        all.extend(episode.tales().filter_map(|tale| Some(tale.blame?.said())));
         let has_broken_data =
             run.summary.invariants.get(&Invariant::D) == Some(&RuleResult::Broken);
         all.extend((run.facts.has_replaced_script && has_broken_data).then(rows::slow_script));
@@ -107,8 +172,7 @@ impl Assessment<'_> {
 
     fn of_clients(&self, run: Shown<'_>) -> Vec<Said> {
         let operations = &run.measures.operations;
-        let has_other_lead =
-            run.facts.worst_outage().is_some() || lead::in_lead(run).next().is_some();
+        let has_other_lead = run.facts.worst_outage().is_some() || lead::is_about_cuts(run);
         let has_counts = self.runs.len() == 1;
         let mut all = Vec::new();
         all.extend(
@@ -125,33 +189,6 @@ impl Assessment<'_> {
                 .filter(|count| has_counts && *count > 0)
                 .map(rows::stale_reads),
         );
-        all
-    }
-
-    /// What went wrong beside the outages, and what it has left.
-    fn also(&self, run: Shown<'_>, episode: &Episode<'_>) -> Vec<Said> {
-        let has_story = episode.outages().next().is_some();
-        // After a failover, a shard is always without a replica for some time.
-        let is_news = |aside: &&Aside| {
-            let is_about_replica = matches!(
-                aside.trouble,
-                Trouble::Unprotected { .. } | Trouble::ReplicaDetached { .. }
-            );
-            aside.stranded().is_none() && !(has_story && is_about_replica)
-        };
-        let asides = run.facts.asides.iter().filter(is_news).take(MOST);
-        let mut all: Vec<Said> = asides
-            .flat_map(|aside| aside.said(&run.facts.names))
-            .collect();
-        let left = run.measures.aftermath.iter().filter(|left| !left.is_down);
-        all.extend(left.flat_map(|left| {
-            left.problems
-                .iter()
-                .take(MOST)
-                .map(|each| Said::quote(problem(each, left)))
-        }));
-        let has_evicted = run.measures.has_evicted || run.measures.evicted_keys.is_some();
-        all.extend(has_evicted.then(|| losses::evicted(run.measures.evicted_keys)));
         all
     }
 

@@ -10,7 +10,7 @@ use super::{Assessment, Shown};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
 use crate::results::measures::{Measures, Subject};
 use crate::results::summary::failures::{misses_too, why_undecided};
-use crate::results::summary::{Issue, RunSummary, measured};
+use crate::results::summary::{DrillOutcome, Issue, RunSummary, measured};
 use crate::results::words::{Said, verdict};
 
 /// Of the kinds of issues.
@@ -26,6 +26,10 @@ impl Assessment<'_> {
             .collect();
         if issues.is_empty() {
             return self.passed();
+        }
+        // What could not be judged does not change such a verdict.
+        if self.outcome() > DrillOutcome::Inconclusive {
+            issues.retain(|issue| !matches!(issue, Issue::NotJudged(_)));
         }
         sort_by_key(&mut issues, |issue| issue.key());
         issues.dedup_by_key(|issue| issue.key());
@@ -138,9 +142,17 @@ impl Assessment<'_> {
         all.extend(
             of_script
                 .map(verdict::for_script)
-                .or_else(|| verdict::how_to_expect(&outages)),
+                .or_else(|| verdict::how_to_expect(&outages, |number| self.has_failover(number))),
         );
         Some(all)
+    }
+
+    /// Whether the step with this number has caused one in any run.
+    fn has_failover(&self, number: u32) -> bool {
+        self.shown_runs().any(|run| {
+            let mut steps = run.measures.steps.iter();
+            steps.any(|step| step.failovers > 0 && run.facts.names.steps.of(step.step) == number)
+        })
     }
 
     fn of_limit(&self, limit: &EvaluatedExpectation<AnyMeasure>) -> Said {

@@ -7,7 +7,7 @@ use redrill_sim::scenario::Measure;
 
 use super::frame::{Dash, Frame, Key, Look, SeriesStyle};
 use super::line::{Line, Point, XAxis};
-use super::words::{advised, capitalized, facts, measure, short_number, tick_time, values};
+use super::words::{advised, facts, measure, short_number, tick_time, values};
 use super::{ReferencePoint, Theme};
 use crate::drawing::font::{self, Weight};
 use crate::drawing::sheet::{Anchor, Rect, Sheet};
@@ -16,6 +16,7 @@ use crate::experiments::sweep::{
     Axis, DAYS_PER_YEAR, Goal, GoalStatistic, MeasureStatistics, NODE_TIMEOUT, QuantileEstimate,
     Sweep, distinct,
 };
+use crate::text::capitalized;
 
 /// Space for the names of lines at the right edge, if all of them fit there.
 const NAMES: f64 = 128.0;
