@@ -69,12 +69,12 @@ fn assert_says(swept: &SweepResult, said: &[&str], not_said: &[&str]) {
 }
 
 #[test]
-fn a_sweep_of_one_configuration_names_its_engine_world_and_seeds() {
+fn a_sweep_of_one_configuration_names_its_engine_and_seeds() {
     let mut data = swept("", TIMEOUTS, &[GAP]).data;
     data.configurations.truncate(1);
     data.axes[0].values.truncate(1);
     data.current = None;
-    let said = ["redis-7.0, event world, 1 configuration x 4 seeds"];
+    let said = ["redis-7.0, 1 configuration x 4 seeds"];
     assert_says(&SweepResult::new(data), &said, &["~ that the interval"]);
 }
 
@@ -520,5 +520,38 @@ fn losses_that_few_runs_did_not_see_are_no_advantage() {
         &SweepResult::new(data),
         &["no clear difference from today's 1000"],
         &not_said,
+    );
+}
+
+#[test]
+fn a_sweep_without_objectives_begins_with_what_it_found() {
+    let timeouts = swept("", TIMEOUTS, &[]);
+    let text = table::render_advice(&timeouts, false);
+    assert!(
+        text.starts_with("In a typical run, the longest write outage was "),
+        "{text}"
+    );
+    let said = [
+        "depending on cluster-node-timeout",
+        "None of the 8 runs lost a write.",
+    ];
+    assert_says(
+        &timeouts,
+        &said,
+        &["Writes were lost", "at least 1", "Take "],
+    );
+
+    let restarts = swept("", "step.1.restart-after=100ms,5s", &[]);
+    assert_says(
+        &restarts,
+        &["Writes were lost in 4 of 8 runs."],
+        &["None of the"],
+    );
+
+    let of_replica = swept_drill(&FAILURE.replace("m1", "r1"), TIMEOUTS, &[]);
+    assert_says(
+        &of_replica,
+        &["Writes stopped in no run"],
+        &["In a typical run"],
     );
 }

@@ -1,6 +1,6 @@
 //! The words of a search or a tuning, for the terminal and for its page.
 
-use super::trials::Trials;
+use super::trials::{Trials, unseen_share};
 use crate::results::summary::DrillOutcome;
 use crate::text::escape::printable;
 use crate::text::table::{Side, Table};
@@ -89,7 +89,7 @@ impl Block {
 /// Runs that broke an invariant or could not be judged, and missing parts.
 pub(crate) fn troubles(trials: &Trials) -> Vec<Block> {
     let kinds = [
-        (DrillOutcome::InvariantBroken, "broke an invariant"),
+        (DrillOutcome::InvariantBroken, "failed a check"),
         (DrillOutcome::Inconclusive, "could not be judged"),
     ];
     let runs = kinds.into_iter().filter_map(|(outcome, what)| {
@@ -106,8 +106,26 @@ pub(crate) fn troubles(trials: &Trials) -> Vec<Block> {
     runs.chain(missing).collect()
 }
 
+/// With fewer runs, more than a quarter of all cases can be worse than the worst that ran.
+const FEWEST_RUNS: usize = 10;
+
+/// How far one can trust that something happened in none of these runs. `usual` is the default of `--seeds`.
+pub(crate) fn how_sure(runs: usize, usual: usize) -> String {
+    let counted_runs = counted(runs as u64, "run");
+    if runs < FEWEST_RUNS {
+        format!(
+            "With {counted_runs} for each value, these figures are too rough to rely on. Add --seeds {usual}."
+        )
+    } else {
+        format!(
+            "Each value had {counted_runs}, so up to {} of real cases can still be worse (95 % confidence).",
+            share_below(unseen_share(runs))
+        )
+    }
+}
+
 /// `4.9 %`, rounded up because it is an upper bound.
-pub(crate) fn share_below(share: f64) -> String {
+fn share_below(share: f64) -> String {
     match share * 100.0 {
         small if small < 1.0 => format!("{:.2} %", (small * 100.0).ceil() / 100.0),
         percent => format!("{:.0} %", percent.ceil()),

@@ -39,7 +39,7 @@ fn an_alarm_that_the_other_build_raises_too_is_not_news() {
         let options = format!("--out after --regressions new.toml --baseline {build}");
         let after = hunt(folder.path(), &broken, &options);
         assert_eq!(after.code, 0, "{build}: {}{}", after.out, after.err);
-        assert!(after.out.starts_with("PASS"), "{}", after.out);
+        assert!(after.verdict().starts_with("PASS"), "{}", after.out);
         assert!(after.out.contains("also in the baseline"), "{}", after.out);
     }
     let code = std::fs::read_to_string(folder.path().join("code")).unwrap();

@@ -362,6 +362,7 @@ fn the_command_below_a_known_bug_repeats_its_alarm() {
 #[test]
 fn a_hunt_in_which_no_drill_ran_does_not_pass() {
     let done = redrill(folder().path(), &["hunt", "--for", "0s"]);
-    assert!(done.out.starts_with("INCONCLUSIVE"), "{}", done.out);
+    assert!(done.out.starts_with("No random drill ran."), "{}", done.out);
+    assert!(done.verdict().starts_with("INCONCLUSIVE"), "{}", done.out);
     assert_eq!(done.code, 4, "{}{}", done.out, done.err);
 }

@@ -1,6 +1,6 @@
 //! Runs `redrill upgrade` as a user does.
 
-use crate::support::{Done, redrill};
+use crate::support::{Done, one_line, redrill};
 use serde_json::Value;
 
 const DRILL: &str = r#"
@@ -22,22 +22,17 @@ fn upgrade(drill: &str, arguments: &[&str]) -> Done {
     redrill(folder.path(), &[&command[..], arguments].concat())
 }
 
-/// The text without line breaks.
-fn words(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
 #[test]
 fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
     let done = upgrade(DRILL, &["--from", "redis-7.4", "--to", "redis-8.8"]);
     assert_eq!((done.code, done.err.as_str()), (0, ""), "{}", done.out);
-    let said = words(&done.out);
+    let said = one_line(&done.out);
     assert!(!said.contains("shards were restarted"), "{said}");
     for sentence in [
         "mine: from redis-7.4 to redis-8.8",
         "The upgrade Replicas first: safe.",
-        "Masters first: not safe. r1, r2, r3 could not load the snapshot of their master.",
-        "r1, m1, r2, m2, r3, m3 did not start; some acknowledged writes could not be checked",
+        "Masters first: not safe. r1, r2 and r3 could not load the snapshot of their master.",
+        "r1, m1, r2, m2, r3 and m3 did not start. Some acknowledged writes could not be checked",
         "A rollback fails: redis-7.4 cannot read the files of redis-8.8",
         "keep a backup that redis-7.4 has written",
         "Known bugs that the upgrade fixes: pause-after-promotion",
@@ -52,7 +47,7 @@ fn from_redis_7_4_to_8_8_the_order_matters_and_there_is_no_way_back() {
 
 #[test]
 fn if_the_new_version_cannot_read_the_old_files_the_report_names_other_ways() {
-    let said = words(&upgrade(DRILL, &["--from", "redis-7.4", "--to", "valkey-8.0"]).out);
+    let said = one_line(&upgrade(DRILL, &["--from", "redis-7.4", "--to", "valkey-8.0"]).out);
     let advice =
         "Do not upgrade this cluster in place. Choose a version that reads the files of redis-7.4";
     assert!(said.contains(advice), "{said}");
@@ -89,7 +84,7 @@ fn from_redis_7_2_to_valkey_9_the_report_has_the_same_facts_as_json() {
 
 #[test]
 fn versions_with_the_same_files_need_no_backup_for_a_rollback() {
-    let said = words(&upgrade(DRILL, &["--from", "redis-7.2", "--to", "valkey-7.2"]).out);
+    let said = one_line(&upgrade(DRILL, &["--from", "redis-7.2", "--to", "valkey-7.2"]).out);
     assert!(
         said.contains("Rollback Replicas first: safe.") && !said.contains("backup"),
         "{said}"
@@ -124,7 +119,7 @@ fn a_setting_that_the_new_version_lacks_has_to_go_first() {
         "redis-8.8 has no directive `cluster-manual-failover-timeout`",
         "redis-8.8 does not start with this configuration",
     ] {
-        assert!(words(&done.err).contains(said), "{}", done.err);
+        assert!(one_line(&done.err).contains(said), "{}", done.err);
     }
 }
 
@@ -136,7 +131,7 @@ fn with_short_drill(top: &str, check: impl Fn(&dyn Fn(&str) -> String, &std::pat
     let printed = |command: &str| {
         let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
         assert!(!done.out.is_empty(), "{command}: {}", done.err);
-        Vec::from_iter(done.out.split_whitespace()).join(" ")
+        one_line(&done.out)
     };
     check(&printed, folder.path());
 }
@@ -220,7 +215,7 @@ fn with_a_lone_master(more: &str) -> Done {
 #[test]
 fn a_master_without_a_replica_is_upgraded_too() {
     let done = with_a_lone_master("");
-    let said = words(&done.out);
+    let said = one_line(&done.out);
     assert!(
         said.contains("upgrade-unsafe") && said.contains("3 of the 4 shards"),
         "{said}{}",
@@ -232,7 +227,7 @@ fn a_master_without_a_replica_is_upgraded_too() {
 fn a_cluster_whose_replica_cannot_take_over_is_refused() {
     for state in ["down", "gone", "empty", "out-of-sync"] {
         let done = with_a_lone_master(&format!("state = '{state}'"));
-        let said = words(&done.err);
+        let said = one_line(&done.err);
         assert!(
             done.code == 3 && said.contains(&format!("r2 has the state \"{state}\"")),
             "{}{said}",

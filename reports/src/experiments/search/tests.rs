@@ -67,12 +67,12 @@ fn a_slope_has_its_ends_its_middle_and_a_run_on_each_side() {
         (30.0, 20),
     ]);
     let said = [
-        "never up to 5.4 s, in half of the runs at 7.1 s, always from 9 s.",
-        "in none of 20 runs: with 95 % confidence, less than 14 % of such runs",
+        "With step.1.for up to 5.4 s, no run missed \"failovers max <= 0\". At 7.1 s, half of the runs did. From 9 s, all runs did.",
+        "Each value had 20 runs, so up to 14 % of real cases",
         "step.1.for=5.4s --seed 0",
         "step.1.for=5.5s --seed 0",
     ];
-    assert_says(&found, &said, &["could not be judged"]);
+    assert_says(&found, &said, &["could not be judged", "too rough"]);
     assert_eq!(found.never_up_to(), Some(5400.0));
     assert_eq!(found.outcome(), DrillOutcome::Pass);
 }
@@ -80,7 +80,7 @@ fn a_slope_has_its_ends_its_middle_and_a_run_on_each_side() {
 #[test]
 fn a_share_far_from_half_is_not_called_half() {
     let found = found(&[(1.0, 0), (2.0, 0), (3.0, 2), (4.0, 20), (5.0, 20)]);
-    assert_says(&found, &["in 2 of 20 runs at 3 s"], &["half"]);
+    assert_says(&found, &["At 3 s, 2 of 20 runs did."], &["half"]);
 }
 
 #[test]
@@ -95,7 +95,8 @@ fn harm_that_comes_and_goes_has_a_range_for_each_part() {
         (13.0, 0),
         (30.0, 0),
     ]);
-    let ranges = "always up to 4 s, never from 5 to 9 s, sometimes from 10 to 12 s (in 8 of 20 runs at 12 s), never from 13 s.";
+    let ranges = "up to 4 s, all runs missed \"failovers max <= 0\". From 5 to 9 s, no run did. From 10 to 12 s, some runs did \
+                  (8 of 20 runs at 12 s). From 13 s, no run did.";
     assert_says(&found, &[ranges], &[]);
     assert_eq!(found.never_up_to(), None);
 }
@@ -103,7 +104,11 @@ fn harm_that_comes_and_goes_has_a_range_for_each_part() {
 #[test]
 fn a_value_without_a_failure_among_mixed_ones_is_no_safe_range() {
     let found = found(&[(1.0, 0), (5.0, 0), (5.1, 1), (5.2, 0), (5.3, 10), (9.0, 20)]);
-    assert_says(&found, &["never up to 5 s, in half"], &["never at 5.2 s"]);
+    assert_says(
+        &found,
+        &["up to 5 s, no run missed", "At 5.3 s, half"],
+        &["At 5.2 s, no run"],
+    );
 }
 
 #[test]
@@ -112,8 +117,8 @@ fn runs_that_could_not_be_judged_are_no_evidence_for_never() {
     assert_says(
         &few,
         &[
-            "never from 1 to 2 s",
-            "none of 18 runs",
+            "from 1 to 2 s, no run missed",
+            "Each value had 18 runs",
             "2 runs could not be judged",
         ],
         &[],
@@ -122,14 +127,25 @@ fn runs_that_could_not_be_judged_are_no_evidence_for_never() {
         "",
         &[(1.0, 0, 0), (2.0, 0, 0), (3.0, 0, 3), (4.0, 0, 20)],
     )]);
-    assert_says(&many, &["never up to 2 s, undecided from 3 s"], &[]);
+    assert_says(
+        &many,
+        &[
+            "up to 2 s, no run missed",
+            "From 3 s, the runs could not be judged.",
+        ],
+        &[],
+    );
     assert_eq!(many.outcome(), DrillOutcome::Inconclusive);
 }
 
 #[test]
 fn without_a_safe_value_the_search_is_missed_and_does_not_explain_never() {
     let found = found(&[(1.0, 20), (30.0, 20)]);
-    assert_says(&found, &["always from 1 to 30 s", "--seed 0"], &["Never"]);
+    assert_says(
+        &found,
+        &["from 1 to 30 s, all runs missed", "--seed 0"],
+        &["Each value had"],
+    );
     assert_eq!(found.outcome(), DrillOutcome::ExpectationMissed);
 }
 
@@ -138,8 +154,8 @@ fn another_reason_than_the_limit_is_named_and_not_blamed_on_the_limit() {
     let mut data = found(&[(1.0, 0), (30.0, 20)]).data;
     data.trials.lines[0].points[1].runs[3].why = Some("the cluster did not recover".to_owned());
     let said = [
-        "runs fail: never at 1 s",
+        "at 1 s, no run failed.",
         "1 run failed: the cluster did not recover",
     ];
-    assert_says(&Breaks::new(data), &said, &["runs miss"]);
+    assert_says(&Breaks::new(data), &said, &["run missed"]);
 }

@@ -1,18 +1,20 @@
-//! A search in words: where runs miss the limits, what "never" means, and a run from each side.
+//! A search in words: where runs miss the limits, how sure that is, and a run from each side.
 
 use std::collections::BTreeMap;
 
 use tiny_sort::stable::sort_by_key;
 
 use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
-use crate::experiments::brief::{Block, Brief, share_below, troubles};
-use crate::experiments::trials::unseen_share;
+use crate::experiments::brief::{Block, Brief, how_sure, troubles};
 use crate::results::summary::DrillOutcome;
 use crate::text::table::Side;
-use crate::text::{counted, span, world};
+use crate::text::{capitalized, counted, servers, some_of, span};
 
 /// A share of runs within this distance of 50 % is called half.
 const ABOUT_HALF: f64 = 0.1;
+
+/// The default of `--seeds`.
+const USUAL_RUNS: usize = 60;
 
 /// The columns of a bar for all runs.
 const BAR: f64 = 20.0;
@@ -31,7 +33,7 @@ impl Breaks {
         let headline = if let ([line], [ranges]) = (&self.data.trials.lines[..], &self.ranges[..]) {
             blocks.push(self.table(line));
             blocks.extend(sides(line, ranges, ""));
-            format!("{}: {}.", self.question(), answer(&line.points, ranges))
+            self.sentences(&line.points, ranges)
         } else {
             let answers = lines
                 .clone()
@@ -55,9 +57,10 @@ impl Breaks {
                 details.extend(sides(line, ranges, &with(line)));
             }
             format!(
-                "{}, for each {}:",
-                self.question(),
-                subject.axes.join(" and ")
+                "For each {}, these are the values of {} at which runs {}:",
+                subject.axes.join(" and "),
+                subject.path,
+                self.failure()
             )
         };
         blocks.extend(troubles(&self.data.trials));
@@ -71,15 +74,33 @@ impl Breaks {
         }
     }
 
-    /// `By step.1.for, runs miss "failovers max <= 0"`, if that is the only way in which they fail.
-    fn question(&self) -> String {
-        let subject = &self.data.subject;
+    /// Such as `missed "failovers max <= 0"`, if that is the only way in which runs have failed.
+    fn failure(&self) -> String {
         let reasons = self.reasons();
-        let what = match &subject.limits[..] {
-            [limit] if reasons.iter().all(|(why, _)| why == limit) => format!("miss \"{limit}\""),
-            _ => "fail".to_owned(),
-        };
-        format!("Depending on {}, runs {what}", subject.path)
+        match &self.data.subject.limits[..] {
+            [limit] if reasons.iter().all(|(why, _)| why == limit) => format!("missed \"{limit}\""),
+            _ => "failed".to_owned(),
+        }
+    }
+
+    /// `With step.1.for up to 6 s, no run failed. At 7.2 s, half did. From 8.5 s, all did.`
+    fn sentences(&self, points: &[Point], ranges: &[Range]) -> String {
+        let (path, failure) = (&self.data.subject.path, self.failure());
+        let mut has_verb = false;
+        let each = bands(points, ranges).enumerate().map(|(index, band)| {
+            let place = if index == 0 {
+                format!("With {path} {}", band.place)
+            } else {
+                capitalized(&band.place)
+            };
+            let Some(runs) = band.runs else {
+                return format!("{place}, the runs could not be judged.");
+            };
+            let verb = if has_verb { "did" } else { &failure };
+            has_verb = true;
+            format!("{place}, {runs} {verb}{}.", band.extremes)
+        });
+        each.collect::<Vec<_>>().join(" ")
     }
 
     /// Why runs have failed, the most frequent reason first.
@@ -137,18 +158,13 @@ impl Breaks {
                     format!("{} failed: {why}", counted(*count as u64, "run"))
                 }));
         }
-        sentences.extend(self.fewest_runs_of_never().map(|runs| {
-            format!(
-                "\"Never\" means in none of {}: with 95 % confidence, less than {} of such runs would fail. \
-                 More --seeds lower that bound.",
-                counted(runs as u64, "run"),
-                share_below(unseen_share(runs))
-            )
-        }));
+        sentences.extend(
+            self.fewest_runs_of_never()
+                .map(|runs| how_sure(runs, USUAL_RUNS)),
+        );
         sentences.push(format!(
-            "This is a simulation: {}, {}, {}. A narrow range between two values that ran can go unnoticed.",
-            subject.engine,
-            world(&subject.world),
+            "This is a simulation: {}, {}. A narrow range between two values that ran can go unnoticed.",
+            servers(&subject.engine, &subject.world),
             counted(trials.runs().count() as u64, "run"),
         ));
         sentences
@@ -168,9 +184,27 @@ fn has_missed(run: &Trial) -> bool {
     run.outcome >= DrillOutcome::ExpectationMissed
 }
 
-/// `never up to 5.4 s, in half of the runs at 7.1 s, always from 9 s`
-fn answer(all: &[Point], ranges: &[Range]) -> String {
-    let phrases = ranges.iter().enumerate().map(|(index, range)| {
+/// A range of values, in words.
+struct Band {
+    /// Such as `up to 6 s`.
+    place: String,
+    /// Those that have failed, such as `half of the runs`. `None` if they could not be judged.
+    runs: Option<String>,
+    /// In brackets, for a range with mixed results.
+    extremes: String,
+}
+
+/// `no run up to 5.4 s, half of the runs at 7.1 s, all runs from 9 s`
+fn answer(points: &[Point], ranges: &[Range]) -> String {
+    let each = bands(points, ranges).map(|band| {
+        let runs = band.runs.as_deref().unwrap_or("undecided");
+        format!("{runs} {}{}", band.place, band.extremes)
+    });
+    each.collect::<Vec<_>>().join(", ")
+}
+
+fn bands<'a>(all: &'a [Point], ranges: &'a [Range]) -> impl Iterator<Item = Band> + 'a {
+    ranges.iter().enumerate().map(|(index, range)| {
         let points = &all[range.points.clone()];
         let (is_first, is_last) = (index == 0, index + 1 == ranges.len());
         let place = match (points, is_first, is_last) {
@@ -186,22 +220,26 @@ fn answer(all: &[Point], ranges: &[Range]) -> String {
         };
         let is_slope =
             is_between(Missed::Never, Missed::Always) || is_between(Missed::Always, Missed::Never);
-        match range.missed {
-            Missed::Never => format!("never {place}"),
-            Missed::Always => format!("always {place}"),
-            Missed::Undecided => format!("undecided {place}"),
-            Missed::Sometimes if is_slope => halfway(points),
-            Missed::Sometimes if points.len() == 1 => how_many(&points[0]),
-            Missed::Sometimes => format!(
-                "sometimes {place} ({})",
-                extremes(points, is_first, is_last)
+        let (runs, extremes) = match range.missed {
+            Missed::Never => (Some("no run"), String::new()),
+            Missed::Always => (Some("all runs"), String::new()),
+            Missed::Undecided => (None, String::new()),
+            Missed::Sometimes if is_slope || points.len() == 1 => return halfway(points),
+            Missed::Sometimes => (
+                Some("some runs"),
+                format!(" ({})", extremes(points, is_first, is_last)),
             ),
+        };
+        Band {
+            place,
+            runs: runs.map(str::to_owned),
+            extremes,
         }
-    });
-    phrases.collect::<Vec<_>>().join(", ")
+    })
 }
 
-fn halfway(points: &[Point]) -> String {
+/// The value at which the share of failed runs is closest to a half.
+fn halfway(points: &[Point]) -> Band {
     let distance = |point: &Point| {
         Tally::of(&point.runs)
             .share()
@@ -211,17 +249,21 @@ fn halfway(points: &[Point]) -> String {
         .iter()
         .min_by(|one, other| distance(one).total_cmp(&distance(other)));
     let nearest = nearest.unwrap_or(&points[0]);
-    if distance(nearest) <= ABOUT_HALF {
-        return format!("in half of the runs at {}", nearest.words());
+    let runs = if distance(nearest) <= ABOUT_HALF {
+        "half of the runs".to_owned()
+    } else {
+        failed_runs(nearest)
+    };
+    Band {
+        place: format!("at {}", nearest.words()),
+        runs: Some(runs),
+        extremes: String::new(),
     }
-    how_many(nearest)
 }
 
-/// `in 3 of 60 runs at 5.5 s`
-fn how_many(point: &Point) -> String {
+fn failed_runs(point: &Point) -> String {
     let tally = Tally::of(&point.runs);
-    let runs = counted(tally.judged() as u64, "run");
-    format!("in {} of {runs} at {}", tally.missed, point.words())
+    some_of(tally.missed as u64, tally.judged() as u64, "run")
 }
 
 /// The peak of a range with mixed results, and where it is at the ends of the search.
@@ -235,7 +277,13 @@ fn extremes(points: &[Point], is_first: bool, is_last: bool) -> String {
     ];
     let mut named: Vec<usize> = ends.into_iter().flatten().collect();
     named.dedup();
-    let named = named.into_iter().map(|index| how_many(&points[index]));
+    let named = named.into_iter().map(|index| {
+        format!(
+            "{} at {}",
+            failed_runs(&points[index]),
+            points[index].words()
+        )
+    });
     named.collect::<Vec<_>>().join(", ")
 }
 
@@ -276,7 +324,7 @@ fn sides(line: &Line, ranges: &[Range], with: &str) -> Option<Block> {
             .map(|measured| format!(" has {measured}, and"));
         let result = match &run.why {
             Some(why) if has_missed(run) => format!("fails: {why}"),
-            Some(why) => format!("passes (`run` objects: {why})"),
+            Some(why) => format!("passes. This command still fails, because {why}"),
             None => "passes".to_owned(),
         };
         let (value, measured) = (point.words(), measured.unwrap_or_default());

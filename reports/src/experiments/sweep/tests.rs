@@ -499,7 +499,9 @@ fn what_the_drill_cannot_miss_is_not_tested() {
         );
         let advice = table::render(&swept, false);
         assert!(
-            advice.starts_with("Not tested: false-failovers."),
+            advice
+                .replace('\n', " ")
+                .contains("Not tested: false-failovers. So no value is advised."),
             "{advice}"
         );
         assert!(

@@ -220,3 +220,16 @@ fn the_pauses_of_a_drill_are_named_only_if_it_has_some() {
         &["stops a master", "ignore"],
     );
 }
+
+#[test]
+fn without_limits_the_answer_is_what_the_current_value_does() {
+    let found = "With today's cluster-node-timeout of 15000, writes stop for 30.0 to 30.0 s when a master dies.";
+    let few = "With 1 run for each value, these figures are too rough to rely on.";
+    assert_says(
+        data(None, None),
+        DrillOutcome::Pass,
+        &[found, few],
+        &["95 %"],
+    );
+    assert_says(usual(), DrillOutcome::Pass, &[], &["when a master dies"]);
+}

@@ -1,16 +1,22 @@
 //! A tuning in words: the range that fits, a table, and what the figures mean.
 
 use super::{Experiment, Ignored, PauseSource, Row, Spread, Tuning, rare_runs};
-use crate::experiments::brief::{Block, Brief, share_below, troubles};
-use crate::experiments::trials::{Exception, Trial, unseen_share};
+use crate::experiments::brief::{Block, Brief, how_sure, troubles};
+use crate::experiments::trials::{Exception, Trial};
 use crate::results::summary::DrillOutcome;
 use crate::text::table::Side;
-use crate::text::{bound, counted, world};
+use crate::text::{bound, counted, servers};
 use redrill_sim::scenario::Unit;
 use redrill_sim::words::list;
 
 /// TCP waits 200 ms before it sends a lost packet again, and twice as long each further time.
 const LOW_MS: u64 = 1000;
+
+/// The default of `--seeds`.
+const USUAL_RUNS: usize = 40;
+
+/// That of Redis.
+const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
@@ -81,10 +87,33 @@ impl Tuning {
             }
             (Some(pause), None, _) => tolerates(&pause) + ".",
             (None, Some(resume), _) => resumes(&resume) + ".",
-            (None, None, _) => {
+            (None, None, _) => self.found().unwrap_or_else(|| {
                 format!("What each cluster-node-timeout does in {}:", self.cluster())
-            }
+            }),
         }
+    }
+
+    /// What the current node-timeout does, or else the default one.
+    fn found(&self) -> Option<String> {
+        let timeout_ms = self.data.current_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
+        let row = self
+            .rows
+            .iter()
+            .find(|row| row.node_timeout_ms == timeout_ms)?;
+        let (gap, pause) = (row.write_gap?, row.tolerated_pause?);
+        let whose = if self.data.current_ms.is_some() {
+            "today's"
+        } else {
+            "the default"
+        };
+        (!gap.at_least).then(|| {
+            format!(
+                "With {whose} cluster-node-timeout of {timeout_ms}, writes stop for {} when a master dies. No pause of up to {} s \
+                 got a master replaced.",
+                range(gap),
+                seconds(pause.min_ms, f64::floor)
+            )
+        })
     }
 
     fn is_ruled_out_by_probe(&self) -> bool {
@@ -330,15 +359,12 @@ impl Tuning {
             "losing writes: how long a cut-off master took writes that were then lost".to_owned(),
         ];
         lines.extend(data.current_ms.map(|_| "*: the current value".to_owned()));
+        lines.push(how_sure(runs, USUAL_RUNS));
         lines.push(format!(
-            "Each figure covers {}. With 95 % confidence, less than {} of such faults are worse. This is a simulation of {}: \
-             {}, {}, {}.",
-            counted(runs as u64, "run"),
-            share_below(unseen_share(runs)),
+            "This is a simulation of {}: {}, {}.",
             self.cluster(),
             counted(data.nodes as u64, "node"),
-            data.engine,
-            world(&data.world)
+            servers(&data.engine, &data.world)
         ));
         lines
     }

@@ -210,7 +210,10 @@ mod tests {
         assert!(titles.contains(&"Write gap".to_owned()), "{titles:?}");
         assert_eq!(texts(&document, ".command code"), [COMMAND]);
         let words = texts(&document, "section p.words").join(" ");
-        assert!(words.contains("unfinished: only a lower bound"), "{words}");
+        assert!(
+            words.contains("unfinished: not over when the run ended"),
+            "{words}"
+        );
         assert!(texts(&document, "p.facts")[0].contains("3 configurations x 40 seeds"));
     }
 

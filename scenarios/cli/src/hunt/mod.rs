@@ -197,7 +197,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     } else {
         outcome
     };
-    let page = verdict(shown) + &page::body(arguments, &report, &compared, &news);
+    let page = page::body(arguments, &report, &compared, &news) + &verdict(shown);
     let found = news
         .iter()
         .map(|finding| finding.json(&arguments.out))

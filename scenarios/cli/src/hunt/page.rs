@@ -1,12 +1,13 @@
 //! The result of a hunt on standard output.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
 use redrill::reports::summary::DrillOutcome;
-use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, percent, wrapped};
+use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, wrapped};
 use tiny_sort::stable::sort_by_key;
 
 use super::examples::{known_bugs, known_file, still_broken};
@@ -31,7 +32,7 @@ impl HuntJson<'_> {
     }
 }
 
-/// The first line.
+/// The last line.
 pub(super) fn verdict(outcome: DrillOutcome) -> String {
     let line = match outcome {
         DrillOutcome::Pass => "PASS  the hunt showed no new problem",
@@ -43,7 +44,7 @@ pub(super) fn verdict(outcome: DrillOutcome) -> String {
             "BROKEN  the hunt found a problem that is neither known nor accepted"
         }
     };
-    format!("{line}\n\n")
+    format!("\n{line}\n")
 }
 
 /// `compared` has the lines about the baseline.
@@ -53,7 +54,7 @@ pub(super) fn body(
     compared: &str,
     news: &[Finding],
 ) -> String {
-    let mut page = summary(report);
+    let mut page = summary(report, arguments.details);
     for example in still_broken(report, &arguments.out) {
         page.extend(["  ", &example.command, "\n"]);
     }
@@ -77,7 +78,12 @@ pub(super) fn body(
         page += &how_to_accept(arguments);
     }
     let known = known_findings(report, &|name| Some(arguments.out.join(name)));
-    with_rest(page, report, &(known + &unseen(report)), arguments.details)
+    with_rest(
+        page,
+        report,
+        &(known + &unseen(report, arguments.details)),
+        arguments.details,
+    )
 }
 
 pub(super) fn how_to_accept(arguments: &HuntArguments) -> String {
@@ -86,40 +92,60 @@ pub(super) fn how_to_accept(arguments: &HuntArguments) -> String {
     format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
-fn summary(report: &HuntReport) -> String {
-    let HuntReport { hunted, took_s, .. } = report;
-    let runs = hunted.runs + report.released.runs;
-    let per_s = runs as f64 / took_s.max(0.001);
-    let mut text = format!(
-        "{} in {took_s:.0} s ({per_s:.1} per second)\n",
-        counted(runs, "random drill")
-    );
-    if report.released.runs > 0 {
-        let runs = grouped(report.released.runs);
-        let _ = writeln!(
+/// How many drills ran, and how many of them went wrong.
+fn found(report: &HuntReport) -> String {
+    let HuntReport {
+        hunted,
+        released,
+        took_s,
+        ..
+    } = report;
+    let drills = counted(hunted.runs + released.runs, "random drill");
+    let seeds = |hunted: &Hunted| {
+        let all = hunted.groups.iter().flat_map(|group| &group.seeds);
+        all.collect::<BTreeSet<_>>().len() as u64
+    };
+    let mut text = match seeds(hunted) + seeds(released) {
+        0 if hunted.runs + released.runs == 0 => "No random drill ran.".to_owned(),
+        0 => format!("{drills} ran in {took_s:.0} s, and none found a new problem."),
+        count => format!(
+            "{drills} ran in {took_s:.0} s, and {} found a problem.",
+            grouped(count)
+        ),
+    };
+    if released.runs > 0 {
+        let runs = grouped(released.runs);
+        let _ = write!(
             text,
-            "{runs} of them looked for the known bugs of released servers"
+            " Of all drills, {runs} looked for the known bugs of released servers."
         );
     }
+    if hunted.inconclusive > 0 {
+        let _ = write!(
+            text,
+            " {} could not be judged.",
+            counted(hunted.inconclusive, "drill")
+        );
+    }
+    wrapped(&text, TERMINAL_WIDTH) + "\n"
+}
+
+fn summary(report: &HuntReport, details: bool) -> String {
+    let hunted = &report.hunted;
+    let mut text = found(report);
     if report.interrupted {
         text.push_str("interrupted: these are the results of the drills that had finished\n");
     }
     for unknown in &report.unknown_servers {
         let _ = writeln!(text, "{}", wrapped(&unknown.to_string(), TERMINAL_WIDTH));
     }
-    let alarmed: usize = hunted.groups.iter().map(|group| group.seeds.len()).sum();
-    let _ = writeln!(
-        text,
-        "{} in {}, {} of runs inconclusive",
-        counted(alarmed as u64, "alarm"),
-        counted(hunted.groups.len() as u64, "group"),
-        percent(hunted.inconclusive as f64 / hunted.runs.max(1) as f64)
-    );
     text.push_str(&real::summary(report));
     if let Some(kept) = report.kept {
         let _ = writeln!(text, "{} showed something new", counted(kept, "drill"));
     }
-    let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
+    if details {
+        let _ = writeln!(text, "digest of all event logs: {:016x}", hunted.digest);
+    }
     for reason in main_reasons(hunted) {
         let (drills, first) = (counted(reason.runs, "drill"), reason.first_seed);
         let words = format!(
@@ -185,7 +211,8 @@ fn with_rest(page: String, report: &HuntReport, rest: &str, details: bool) -> St
     )
 }
 
-fn unseen(report: &HuntReport) -> String {
+fn unseen(report: &HuntReport, details: bool) -> String {
+    const MOST_NAMED: usize = 4;
     if report.is_of_programs() {
         return report
             .faults
@@ -201,14 +228,21 @@ fn unseen(report: &HuntReport) -> String {
     if missing.is_empty() {
         return String::new();
     }
-    let text = format!("{title}: {}.", missing.join(", "));
+    let text = if details || missing.len() <= MOST_NAMED + 1 {
+        format!("{title}: {}.", missing.join(", "))
+    } else {
+        let (named, more) = (missing[..MOST_NAMED].join(", "), missing.len() - MOST_NAMED);
+        format!(
+            "{title}: {named}, and {more} more. A longer hunt covers more, and --details lists all."
+        )
+    };
     format!("\n{}\n", wrapped(&text, TERMINAL_WIDTH))
 }
 
 /// The combined results of several machines. `parts` are their folders, which contain the drills.
 pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[PathBuf]) -> String {
     let hunted = &report.hunted;
-    let mut page = verdict(outcome) + &summary(report);
+    let mut page = summary(report, true);
     let find = |name: &str| {
         let mut files = parts.iter().map(|part| part.join(name));
         files.find(|file| file.exists())
@@ -234,6 +268,5 @@ pub(crate) fn merged_page(report: &HuntReport, outcome: DrillOutcome, parts: &[P
     for caveat in &report.caveats {
         let _ = writeln!(page, "\n{}", wrapped(caveat, TERMINAL_WIDTH));
     }
-    page.push_str(&unseen(report));
-    page
+    page + &unseen(report, true) + &verdict(outcome)
 }

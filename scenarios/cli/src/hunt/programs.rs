@@ -70,7 +70,7 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
         found: Vec::new(),
         report: &report,
     }
-    .print(arguments.format, &(verdict(outcome) + &page));
+    .print(arguments.format, &(page + &verdict(outcome)));
     errors.iter().for_each(|error| output::error(error));
     Ok(Exit::of(outcome).max(errors.first().map_or(printed, |_| Exit::Usage)))
 }

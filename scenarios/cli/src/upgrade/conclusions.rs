@@ -21,9 +21,10 @@
 //! `redrill explain BUG` shows a run with each.
 
 use redrill::reports::diagnostics::{Code, Diagnostic, NextStep, Section, Severity, codes};
-use redrill::reports::text::{counted, grouped, time};
+use redrill::reports::text::{counted, grouped, short_time};
 use redrill::sim::checkers::Invariant;
 use redrill::sim::scenario::Scenario;
+use redrill::sim::words::list;
 use redrill::upgrade::{Differences, Order, Rollout};
 use redrill_node::Bug;
 
@@ -108,14 +109,22 @@ fn sentence(rollout: &Rollout) -> String {
     };
     if rollout.is_safe() {
         return format!(
-            "{order}: safe. No write is lost in the restarts, or when a master is killed afterwards. With that kill, the \
-             longest outage of a slot is {}.",
-            time(rollout.coverage_gap_ms)
+            "{order}: safe. No write is lost in the restarts, or when a master is killed afterwards. That kill stops a shard \
+             for up to {}.",
+            short_time(rollout.coverage_gap_ms)
         );
     }
-    let mut problems = Vec::new();
+    let mut all = vec![format!("{order}: not safe.")];
+    if rollout.lost_acked_writes > 0 {
+        let lost = grouped(rollout.lost_acked_writes);
+        let why = rollout.why_lost.as_ref().map(|why| format!(": {why}"));
+        all.push(format!(
+            "{lost} acknowledged writes were lost{}.",
+            why.unwrap_or_default()
+        ));
+    }
     if !rollout.not_started.is_empty() {
-        problems.push(format!("{} did not start", rollout.not_started.join(", ")));
+        all.push(format!("{} did not start.", list(&rollout.not_started)));
     }
     if !rollout.not_synced.is_empty() {
         let whose = if rollout.not_synced.len() == 1 {
@@ -123,20 +132,15 @@ fn sentence(rollout: &Rollout) -> String {
         } else {
             "their"
         };
-        let replicas = rollout.not_synced.join(", ");
-        problems.push(format!(
-            "{replicas} could not load the snapshot of {whose} master"
+        all.push(format!(
+            "{} could not load the snapshot of {whose} master.",
+            list(&rollout.not_synced)
         ));
     }
-    if rollout.lost_acked_writes > 0 {
-        let why = rollout.why_lost.as_deref().unwrap_or_default();
-        let lost = grouped(rollout.lost_acked_writes);
-        problems.push(format!("{lost} acknowledged writes were lost ({why})"));
-    }
     if rollout.lost_is_lower_bound {
-        problems.push("some acknowledged writes could not be checked, and may be lost".to_owned());
+        all.push("Some acknowledged writes could not be checked, and may be lost.".to_owned());
     }
-    format!("{order}: not safe. {}.", problems.join("; "))
+    all.join(" ")
 }
 
 pub(super) fn safe_ways(rollouts: &[Rollout], way_back: &Rollout) -> Vec<Section> {

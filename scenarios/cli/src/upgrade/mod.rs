@@ -11,7 +11,7 @@ use redrill::reports::measures::Value;
 use redrill::reports::summary::Summary;
 use redrill::reports::sweep::compare::{Comparison, Results};
 use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{counted, grouped, time};
+use redrill::reports::text::{counted, grouped, short_time};
 use redrill::sim::scenario::{Measure, Statistic, Unit};
 use redrill::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
 use redrill_node::{Engine, ServerVersion};
@@ -212,6 +212,7 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2]) -> Section {
     ]);
     let [first, second] = summaries.clone().map(Results::from);
     let (compared, mut changes) = (Comparison::of(&first, &second), Vec::new());
+    let mut has_unclear_change = false;
     for (measure, name) in MEASURES {
         let [before, after] = medians(measure);
         if before.is_none() && after.is_none() {
@@ -220,13 +221,18 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2]) -> Section {
         let shown =
             |value: Option<Value>| value.map_or("-".to_owned(), |it| it.cell(measure.unit()));
         table.row(vec![name.to_owned(), shown(before), shown(after)]);
-        let doubt = match compared.as_ref().is_ok_and(|it| it.is_unclear(measure)) {
-            true => " (this may be chance)",
-            false => "",
-        };
-        changes.extend(change(measure, name, [before, after]).map(|it| it + doubt));
+        let change = change(measure, name, [before, after]);
+        if change.is_some() && compared.as_ref().is_ok_and(|it| it.is_unclear(measure)) {
+            has_unclear_change = true;
+        } else {
+            changes.extend(change);
+        }
     }
     let summary = match &changes[..] {
+        [] if has_unclear_change => format!(
+            "These runs show no clear difference with {}. More --seeds would show a small one.",
+            engines[1].name()
+        ),
         [] => format!(
             "The faults of your drill give almost the same results with {}.",
             engines[1].name()
@@ -265,7 +271,7 @@ fn change(measure: Measure, name: &str, medians: [Option<Value>; 2]) -> Option<S
 
 fn amount(measure: Measure, value: f64) -> String {
     match measure.unit() {
-        Unit::Time => time(value),
+        Unit::Time => short_time(value),
         Unit::Number | Unit::Share | Unit::ByteRate => grouped(value.round() as u64),
     }
 }
@@ -289,7 +295,7 @@ mod tests {
         assert_eq!(said(time, 20_000.0, 20_500.0), None);
         assert_eq!(
             said(time, 19_780.0, 22_400.0).as_deref(),
-            Some("the failover time is 2.62 s longer")
+            Some("the failover time is 2.6 s longer")
         );
         assert_eq!(
             said(failovers, 1.0, 2.0).as_deref(),

@@ -14,6 +14,13 @@ pub(crate) struct Done {
     pub(crate) err: String,
 }
 
+impl Done {
+    /// The last paragraph.
+    pub(crate) fn verdict(&self) -> &str {
+        self.out.rsplit("\n\n").next().unwrap()
+    }
+}
+
 /// Runs `redrill` in a folder, without colours. `REDRILL` can name a faster build for long runs.
 pub(crate) fn redrill(folder: &Path, arguments: &[&str]) -> Done {
     let program =

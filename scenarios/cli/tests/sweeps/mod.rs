@@ -390,7 +390,7 @@ fn a_finished_sweep_is_not_run_again() {
         done.out
     );
     for title in [
-        "two-faults\nWhat do two faults cost?\nredis-7.0, event world, 3 configurations x 12",
+        "two-faults\nWhat do two faults cost?\nredis-7.0, 3 configurations x 12",
         "Write gap",
         "Read gap",
         "Where a failover's time goes",

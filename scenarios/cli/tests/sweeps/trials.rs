@@ -136,7 +136,7 @@ fn the_two_commands_of_a_search_show_one_run_on_each_side_also_with_a_second_axi
         )
         .out;
     assert!(
-        printed.contains("500: never up to") && printed.contains("600: never up to"),
+        printed.contains("500: no run up to") && printed.contains("600: no run up to"),
         "{printed}"
     );
     let runs = commands(&printed)

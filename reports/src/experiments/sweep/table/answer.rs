@@ -4,7 +4,7 @@ use redrill_node::{Change, Config};
 
 use super::recommendation::{PAUSES, long_time, number, rounded_up};
 use super::year::count;
-use super::{Page, percent_of};
+use super::{Page, found, percent_of, varied};
 use crate::experiments::sweep::advice::OnlyMeasures;
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
@@ -18,6 +18,8 @@ use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
 
 const AMONG_MET: &str = "of those that are shown to meet every objective";
+
+const ADD_OBJECTIVES: &str = "For a recommendation, add objectives: --expect \"write-gap p99 < 10s, false-failovers < 1/month\"";
 
 const NOTHING_WENT_WRONG: &str = "An objective is met only because nothing went wrong, so no value is recommended. \
                                   Add a [[step]] that crashes a master.";
@@ -55,7 +57,7 @@ pub fn answer(sweep: &Sweep) -> Lead {
     lead.is_alarm |= sweep.data.rules_out_all();
     if sweep.statistics.iter().any(|it| it.invalid > 0) {
         lead.headline = format!(
-            "An invariant broke in some runs; see the notes. {}",
+            "Some runs failed a check of elections, slot coverage or data; see the notes. {}",
             lead.headline
         );
         lead.is_alarm = true;
@@ -71,7 +73,11 @@ pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
         lines.push(format!("Lost: {}.", lead.data_lost));
     }
     lines.push(lead.to_do.clone());
-    lines.extend(lead.basis.lines().map(str::to_owned));
+    if sweep.data.has_goals() {
+        lines.extend(lead.basis.lines().map(str::to_owned));
+    } else {
+        lines.extend(sweep.assumed().into_iter().map(str::to_owned));
+    }
     let lines = lines
         .iter()
         .map(|it| wrapped(&format!("  {it}"), TERMINAL_WIDTH) + "\n");
@@ -147,26 +153,28 @@ impl Page<'_> {
     fn choice(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
         if !data.has_goals() {
-            return "Without objectives there is no advice.".to_owned();
+            return format!(
+                "{}. {}",
+                found::outages(self.sweep),
+                found::losses(self.sweep)
+            );
         }
         if !advice.not_tested.is_empty() {
             let names = Vec::from_iter(advice.not_tested.iter().map(|it| it.name()));
+            let found = match advice.best() {
+                Some(Judgement::Missed) => "Every configuration misses an objective. ".to_owned(),
+                Some(Judgement::Met) => self.met_with() + " ",
+                Some(Judgement::Inconclusive) | None => String::new(),
+            };
             let nothing = if data.faults == Some(Faults::None) {
                 " Nothing fails in this drill."
             } else {
                 ""
             };
-            let missed = match advice.best() {
-                Some(Judgement::Missed) => "Every configuration misses an objective. ",
-                _ => "",
-            };
-            let met = match advice.best() {
-                Some(Judgement::Met) => {
-                    format!(" Without that, no value is advised. {}", self.met_with())
-                }
-                _ => String::new(),
-            };
-            return format!("{missed}Not tested: {}.{nothing}{met}", names.join(", "));
+            return format!(
+                "{found}Not tested: {}. So no value is advised.{nothing}",
+                names.join(", ")
+            );
         }
         if self.sweep.only_measures() && advice.best() != Some(Judgement::Missed) {
             return self.met_with();
@@ -203,8 +211,7 @@ impl Page<'_> {
         const MOST_NAMED: usize = 6;
         let met = self.sweep.judged(Judgement::Met);
         let all = self.sweep.data.configurations.len();
-        let paths = self.sweep.data.axes.iter().map(|axis| axis.path.as_str());
-        let paths = paths.collect::<Vec<_>>().join(", ");
+        let paths = varied(self.sweep).join(", ");
         match met.len() {
             0 => "Undecided: no value is shown to meet every objective.".to_owned(),
             count if count == all => format!("Every objective is met with all values of {paths}."),
@@ -328,7 +335,7 @@ impl Page<'_> {
     fn to_do(&self) -> String {
         let Sweep { data, advice, .. } = self.sweep;
         match self.sweep.why_only_measures() {
-            _ if !data.has_goals() => return "Add objectives with --expect.".to_owned(),
+            _ if !data.has_goals() => return ADD_OBJECTIVES.to_owned(),
             Some(OnlyMeasures::FaultVaries(fault)) => return self.how_to_find(fault),
             Some(OnlyMeasures::NothingWentWrong) => return NOTHING_WENT_WRONG.to_owned(),
             None => {}

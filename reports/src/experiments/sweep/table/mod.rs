@@ -2,6 +2,7 @@
 //! it.
 
 mod answer;
+mod found;
 mod recommendation;
 #[cfg(test)]
 mod tests;
@@ -84,7 +85,7 @@ pub fn render(sweep: &Sweep, color: bool) -> String {
     with_answer(sweep, color, &parts(sweep, color))
 }
 
-/// The same with only the advice, its table and the notes. Without objectives, it also has the write gaps, or else the costs of a run.
+/// The same with only the advice, its table and the notes.
 #[must_use]
 pub fn render_advice(sweep: &Sweep, color: bool) -> String {
     let mut page = Page::new(sweep, color);
@@ -92,12 +93,6 @@ pub fn render_advice(sweep: &Sweep, color: bool) -> String {
     page.recovery();
     page.programs();
     page.advice();
-    if !sweep.data.has_goals() {
-        let shown = page.sections.len() + 1;
-        page.gaps();
-        page.costs();
-        page.sections.truncate(shown);
-    }
     page.notes();
     page.line("--details prints all tables. The report has them too.");
     with_answer(sweep, color, &with_head(sweep, color, page.sections))
@@ -105,12 +100,15 @@ pub fn render_advice(sweep: &Sweep, color: bool) -> String {
 
 fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
     let rest: String = parts.iter().map(|part| part.text(color)).collect();
-    if !sweep.data.has_goals() {
-        return rest;
-    }
     let lead = answer(sweep);
     let [headline, lines] = answer::lines(sweep, &lead);
-    let colour = if lead.is_alarm { YELLOW } else { GREEN };
+    let colour = if lead.is_alarm {
+        YELLOW
+    } else if sweep.data.has_goals() {
+        GREEN
+    } else {
+        BOLD
+    };
     format!("{}\n{lines}\n{rest}", paint(color, colour, &headline))
 }
 
@@ -138,9 +136,8 @@ pub(crate) fn parameters(sweep: &Sweep) -> String {
     let days: f64 = sweep.statistics.iter().map(|it| it.observed_days).sum();
     let engines = distinct(data.configurations.iter().map(|it| it.engine.as_str()));
     format!(
-        "{}, {}, {} x {}, {:.1} simulated hours",
-        engines.join(", "),
-        crate::text::world(&data.world),
+        "{}, {} x {}, {:.1} simulated hours",
+        crate::text::servers(&engines.join(", "), &data.world),
         counted(data.configurations.len() as u64, "configuration"),
         data.seeds_in_words(),
         days * 24.0
@@ -154,6 +151,7 @@ pub(crate) fn sections(sweep: &Sweep, color: bool) -> Vec<Section> {
     page.programs();
     page.advice();
     page.trade_offs();
+    page.year_in_details();
     page.goals();
     page.gaps();
     page.survived();
@@ -200,6 +198,14 @@ impl Part {
 /// Maximum width of the columns that identify a configuration. The other half of a terminal line is
 /// for the results.
 const MAX_KEY_WIDTH: usize = TERMINAL_WIDTH / 2;
+
+/// For a sentence. A setting is known by its name alone.
+fn varied(sweep: &Sweep) -> Vec<&str> {
+    let paths = sweep.data.axes.iter().map(|axis| axis.path.as_str());
+    paths
+        .map(|path| path.strip_prefix("config.").unwrap_or(path))
+        .collect()
+}
 
 /// Whether tables identify configurations by number, because their values need too much space.
 fn needs_numbers(sweep: &Sweep) -> bool {
@@ -511,9 +517,8 @@ impl<'a> Page<'a> {
             let losses = statistics.filter_map(|it| it.lost_by_cause.get(cause.code()));
             let lost: u64 = losses.sum();
             if lost > 0 {
-                let (lost, code, words) =
-                    (counted(lost, "lost write"), cause.label(), cause.words());
-                self.line(&format!("  {lost} in all runs: cause {code}, {words}"));
+                let (lost, words) = (counted(lost, "lost write"), cause.words());
+                self.line(&format!("  {lost} in all runs: {words}"));
             }
         }
     }
@@ -641,7 +646,7 @@ impl<'a> Page<'a> {
             .any(|section| section.role == Role::Detail);
         if has_censored && has_details {
             self.line(
-                "unfinished: only a lower bound is known. The tables count it as longer than all other values",
+                "unfinished: not over when the run ended. The tables count it as longer than all other values",
             );
         }
         if let Some(missing) = self.sweep.data.missing_parts() {
@@ -653,7 +658,7 @@ impl<'a> Page<'a> {
         if invalid > 0 {
             let word = paint(self.color, RED, "BROKEN");
             self.line(&format!(
-                "{word}  {} broke an invariant",
+                "{word}  {} failed a check",
                 counted(invalid, "run")
             ));
             let broken = self.reasons(|run| {

@@ -58,16 +58,18 @@ impl Lack {
 
 impl Page<'_> {
     pub(super) fn advice(&mut self) {
-        self.section(Role::Advice, "Advice", "");
-        if !self.sweep.data.has_goals() {
-            self.line(
-                "  To get a recommendation, add objectives: --expect \"write-gap p99 < 10s, \
-                 false-failovers < 1/month\"",
-            );
+        if self.sweep.data.has_goals() {
+            self.section(Role::Advice, "Advice", "");
+        } else {
+            self.section(Role::Advice, "Results", "");
+            self.found();
         }
         self.not_tested();
         self.record();
-        self.yearly_costs();
+        if self.is_about_a_year() {
+            self.yearly_costs();
+        }
+        self.remarks();
         self.ties();
         self.undecided();
         self.missing_data();

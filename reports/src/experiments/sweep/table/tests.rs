@@ -197,7 +197,7 @@ fn an_undecided_sweep_recommends_nothing_in_any_chart() {
     assert_says(
         lenient(&[FAST, SLOW]),
         &["recommended: 1000"],
-        &["candidate", "Still open", "--seeds", ">=: a lower bound"],
+        &["candidate", "Still open", "--seeds", ">=: at least"],
     );
 }
 
@@ -275,7 +275,7 @@ fn an_outage_without_an_end_is_a_lower_bound() {
     }
     assert_says(
         data,
-        &["Writes stop for >= ", ">=: a lower bound"],
+        &["Writes stop for >= ", ">=: at least"],
         &["cost least", "down least"],
     );
 }
@@ -392,14 +392,14 @@ fn a_difference_of_few_runs_has_no_interval() {
 #[test]
 fn an_invariant_that_breaks_only_after_a_drift_counts() {
     let mut data = lenient(&[FAST, SLOW]);
-    assert_says(data.clone(), &[], &["An invariant broke"]);
+    assert_says(data.clone(), &[], &["failed a check"]);
     let broken = WeatherRun {
         verdict: Verdict::Invalid,
         ..WeatherRun::new(WeatherRunKind::Long, 1.0)
     };
     let measures = data.configurations[0].runs[0].measures.as_mut().unwrap();
     *measures.weather_after_drift_mut() = Some(vec![broken]);
-    assert_says(data, &["An invariant broke"], &[]);
+    assert_says(data, &["failed a check"], &[]);
 }
 
 #[test]

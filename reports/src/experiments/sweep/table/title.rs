@@ -1,6 +1,6 @@
 //! The result of a sweep in one line, for the top of its page. [`super::answer()`] has the reasons.
 
-use super::Page;
+use super::{Page, found};
 use crate::experiments::sweep::Sweep;
 use crate::experiments::sweep::goal::Judgement;
 use crate::text::counted;
@@ -26,7 +26,10 @@ impl Title {
 
     fn of_failure(sweep: &Sweep) -> Option<Self> {
         if sweep.statistics.iter().any(|runs| runs.invalid > 0) {
-            return Some(Self::new("BROKEN", "An invariant broke in some runs"));
+            return Some(Self::new(
+                "BROKEN",
+                "Some runs failed a check of elections, slot coverage or data",
+            ));
         }
         let all = &sweep.data.configurations;
         let down = all
@@ -50,7 +53,7 @@ impl Title {
     fn of_advice(sweep: &Sweep) -> Self {
         let advice = &sweep.advice;
         if !sweep.data.has_goals() {
-            Self::new("MEASURED", "Without objectives there is no advice")
+            Self::new("MEASURED", found::outages(sweep))
         } else if advice.best() == Some(Judgement::Missed) {
             Self::new(
                 "MISSED",

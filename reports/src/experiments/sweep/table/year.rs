@@ -98,6 +98,18 @@ impl Page<'_> {
         }
     }
 
+    /// Otherwise a year is only the outage of the drill, times a number of failures that we assume.
+    pub(super) fn is_about_a_year(&self) -> bool {
+        self.sweep.data.has_goals() || self.sweep.data.has_weather
+    }
+
+    pub(super) fn year_in_details(&mut self) {
+        if !self.is_about_a_year() {
+            self.details("A year", "");
+            self.yearly_costs();
+        }
+    }
+
     pub(super) fn yearly_costs(&mut self) {
         let sweep = self.sweep;
         let data = &sweep.data;
@@ -121,7 +133,7 @@ impl Page<'_> {
              and in pauses of 1 s or more without a failover:"
         ));
         let minutes_in_outages = format!("minutes in {}", sweep.counted_outages());
-        let mut titles = Vec::from_iter((data.has_goals()).then_some("SLO"));
+        let mut titles = Vec::from_iter((data.has_goals()).then_some("objectives"));
         titles.extend([
             &minutes_in_outages,
             "minutes in pauses",
@@ -150,19 +162,22 @@ impl Page<'_> {
         let mut amounts = (0..data.configurations.len())
             .flat_map(|index| [sweep.pauses(index), Some(sweep.lost_writes(index))]);
         if amounts.any(|amount| amount.is_some_and(is_unseen)) {
-            self.line("  none seen: not in these runs. That is neither 0 nor less than the others");
+            self.line("  none seen: not in these runs. A rare case is still possible");
         }
         let mut times = (0..data.configurations.len())
             .flat_map(|index| [sweep.total(index), sweep.pauses(index)]);
         if times.any(|time| time.is_some_and(|time| time.is_at_least)) {
-            self.line(
-                "  >=: a lower bound, because some run did not show when writes worked again",
-            );
+            self.line("  >=: at least, because some run did not show when writes worked again");
         }
+    }
+
+    /// What the figures of the advice do not show.
+    pub(super) fn remarks(&mut self) {
+        let Sweep { data, advice, .. } = self.sweep;
         self.missing_failovers();
         self.causes_of_losses();
         self.losses_at_the_end();
-        if !data.has_weather && sweep.advice.not_tested.is_empty() {
+        if !data.has_weather && advice.not_tested.is_empty() {
             self.line(
                 "  This drill has no weather, so it cannot show how often a healthy master is replaced. \
                  Add [weather] before you choose a low node-timeout.",
