@@ -400,7 +400,7 @@ fn the_first_paragraph_says_what_clients_got() {
             "Nothing was lost",
         ),
         (
-            "step = [{ at = '2s', crash = 'm1', restart-after = '1s' }, { at = '7s', crash = 'm1' }]",
+            "config.repl-diskless-sync-delay = 0\nstep = [{ at = '2s', crash = 'm1', restart-after = '1s' }, { at = '7s', crash = 'm1' }]",
             "m1's shard lost all its keys.",
             "That came only when the drill ended",
         ),
@@ -413,6 +413,32 @@ fn the_first_paragraph_says_what_clients_got() {
             "step = [{ at = '1s', cut = 'r1', for = '8s' }, { at = '11s', stall = 'm2', for = '2s' }]",
             "r1 could not reach m1 for 8.0 s",
             "There was no failover",
+        ),
+    ]);
+}
+
+#[test]
+fn a_story_has_what_decided_and_what_came_later() {
+    assert_answers(&[
+        (
+            "config.appendonly = 'yes'\nconfig.appendfsync = 'always'\nstep = [{ at = '1s', slow-disk = { node = 'm1', fsync = '300ms' }, for = '9s' }]",
+            "outages in a row",
+            "more outages",
+        ),
+        (
+            "step = [{ at = '1s', crash = 'm1', restart-after = '7s' }, { at = '13900ms', run = 'CLUSTER FAILOVER FORCE', on = 'm1' }]",
+            "m1 gets the command `CLUSTER FAILOVER FORCE`",
+            "Another outage",
+        ),
+        (
+            "config.save = '3600 1'\ndata.size = '500MB'\nstep = [{ at = '1s', restart = 'all' }]",
+            "All nodes shut down to restart",
+            "validity-factor",
+        ),
+        (
+            "workload.read-from-replicas = true\nstep = [{ at = '1s', crash = 'r1', how = 'power-off' }]",
+            "Some reads from m1's shard failed over a period of",
+            "reload their slot map",
         ),
     ]);
 }
@@ -435,7 +461,7 @@ fn a_remedy_fits_the_cluster_and_all_that_went_wrong() {
         (
             "config.appendonly = 'yes'\ncluster.replicas-per-master = 0\nstep = [{ at = '1s', restart = 'm1' }]",
             "what_helps",
-            "replica",
+            "its replica",
         ),
         (
             "cluster = { masters = 4, zones = ['a', 'b', 'c'] }\nstep = [{ at = '1s', crash = 'zone:a' }]",

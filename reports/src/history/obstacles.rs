@@ -104,7 +104,10 @@ impl History<'_> {
             let moved = moved.and_then(|moved| Some(Obstacle::Migrated(moved.replica, moved.to?)));
             return moved.or(Some(Obstacle::NoReplica));
         }
-        if let Some(bars) = self.lasting_bars(absence.node, replicas.clone(), span) {
+        // Without a FAIL mark, no replica would have tried.
+        if !log.fail_marks.during(absence.node, span).is_empty()
+            && let Some(bars) = self.lasting_bars(absence.node, replicas.clone(), span)
+        {
             return Some(bars);
         }
         if let Some(masters) = log.missing_quorum(span) {
@@ -147,13 +150,16 @@ impl History<'_> {
                     .absence_at(replica, before_end.to_us)
                     .is_some_and(|own| !own.is_cut_off)
             };
-            Some(if !masters.quorum.is_met() {
-                Obstacle::NoQuorum(masters)
+            // A replica waits up to 1 s after the FAIL mark, and 1 s more for each better one.
+            let marked_us = log.fail_marks.first_us(absence.node, span)?;
+            let is_early = until_us <= marked_us + (count as u64 + 1) * NOTABLE_US;
+            if !masters.quorum.is_met() {
+                Some(Obstacle::NoQuorum(masters))
             } else if replicas.all(is_out) {
-                Obstacle::ReplicasAbsent
+                Some(Obstacle::ReplicasAbsent)
             } else {
-                Obstacle::NotAsked
-            })
+                is_early.then_some(Obstacle::NotAsked)
+            }
         }
     }
 

@@ -54,6 +54,9 @@ pub(crate) enum Injected {
     /// Any other one, with the number of its step and the words of the log.
     Step(u32, String),
     BeforeDrill(String),
+    /// A cut or a crash of the weather.
+    Random(Box<Self>),
+    /// Any other fault of the weather, with the words of the log.
     Weather(String),
     Probe(String),
     /// The end of a partition, with no other fault of the links left.
@@ -265,8 +268,8 @@ pub(crate) struct Impact {
     pub(crate) felt: Felt,
     /// If only writes have failed throughout.
     pub(crate) reads: Option<Reads>,
-    /// For how long writes failed, if that went on after the outage.
-    pub(crate) longer_gap: Option<Length>,
+    /// If commands failed for longer than the outage lasted.
+    pub(crate) longer_gap: Option<Gap>,
     /// The healthy shards that have stopped for longer than an election takes.
     pub(crate) others: Option<Down>,
     /// Whether those have still served reads.
@@ -285,7 +288,8 @@ pub(crate) struct Impact {
 impl Impact {
     /// For how long clients have felt it.
     pub(crate) fn longest_us(&self) -> u64 {
-        self.longer_gap.map_or(self.down.longest_us, |gap| gap.us)
+        self.longer_gap
+            .map_or(self.down.longest_us, |gap| gap.length.us)
     }
 
     /// Whether replicas took over in the usual time, and clients found them at once.
@@ -311,6 +315,24 @@ impl Impact {
         };
         kind(self) == kind(other)
     }
+}
+
+/// A time without a successful write.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Gap {
+    pub(crate) length: Length,
+    pub(crate) access: Access,
+    /// How many of that shard began in it.
+    pub(crate) outages: usize,
+}
+
+/// All commands that have failed in a run.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Failing {
+    pub(crate) access: Access,
+    pub(crate) shards: Nodes,
+    /// From the first to the last.
+    pub(crate) span: Span,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -550,6 +572,7 @@ pub(crate) enum Remedy {
     Force(NodeNumber),
     AllowFailover,
     KillScript,
+    Bgsave,
     LowerBusyThreshold,
     FailOverFirst,
     FreeDisk,

@@ -198,7 +198,7 @@ impl Claim<'_> {
         )
     }
 
-    /// Whether another step of the same kind hits the same nodes at the same time. The second of two crashes finds its
+    /// Whether another fault of the same kind hits the same nodes at the same time. The second of two crashes finds its
     /// node dead, so only the run without the first shows it.
     fn has_stand_in(&self, other: &Run) -> bool {
         let is_own = |fault: &&Fault| fault.at == self.event.at_ms && fault.step == self.event.step;
@@ -216,7 +216,7 @@ impl Claim<'_> {
                     .story
                     .events
                     .iter()
-                    .all(|event| event.step != fault.step)
+                    .all(|event| event.kind != Kind::Fault || event.step != fault.step)
         })
     }
 

@@ -142,6 +142,12 @@ const REMEDIES: &[Remedy] = &[
         harm: Harm::FailedCommands,
     },
     Remedy {
+        words: "Use BGSAVE",
+        drill: "data.size = '1GB'\nstep = [{ at = '1s', run = 'SAVE', on = 'm1' }]",
+        change: ["SAVE", "BGSAVE"],
+        harm: Harm::Outage,
+    },
+    Remedy {
         words: "Raise maxmemory",
         drill: "step = [{ at = '1s', run = 'CONFIG SET maxmemory 1', on = 'm1' }]",
         change: [

@@ -73,9 +73,12 @@ pub(crate) fn story(text: &str) -> Option<Story<'_>> {
 fn claims(sentence: &str) -> Vec<Claim<'_>> {
     let has = |words: &str| sentence.contains(words);
     let times = times(sentence);
-    if sentence.starts_with("Reads failed only") || has("the outage itself lasted only") {
+    if sentence.starts_with("Reads failed only")
+        || has("the outage itself lasted only")
+        || has(" outages in a row")
+    {
         vec![Claim::Gap {
-            is_write: has("Writes"),
+            is_write: !has("Reads failed only"),
             time: times[0],
         }]
     } else if sentence.starts_with("Reads still worked") {

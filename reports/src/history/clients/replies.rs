@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use litemap::LiteMap;
 use redrill_node::SlotRange;
 use redrill_sim::log::refusals::ErrorCode;
-use redrill_sim::trace::Outcome;
+use redrill_sim::trace::{NodeNumber, Outcome};
 
 use super::{Clients, Finished};
 use crate::history::{NOTABLE_US, Span};
@@ -85,6 +85,16 @@ impl Clients {
             .chain(self.sent(false, slots, span));
         let meant = all.filter(|operation| operation.error == Some(error));
         meant.map(|operation| operation.at_us).min()
+    }
+
+    /// The shard of each write or read that has failed, and when it was sent.
+    pub(crate) fn failed(&self, is_write: bool) -> impl Iterator<Item = (NodeNumber, u64)> + Clone {
+        let failed = self
+            .all(is_write)
+            .iter()
+            .filter(|operation| !operation.is_ok() && !operation.is_connect);
+        failed
+            .filter_map(|operation| Some((self.routes.shard(operation.slot)?, operation.issued_us)))
     }
 
     /// How often each came, the most frequent first.

@@ -60,7 +60,7 @@ pub use outages::{OutageReason, ShardOutage};
 pub(crate) use run_facts::RunFacts;
 pub use side_effects::SideEffect;
 pub use stories::{Because, Story, StoryEvent, StoryEventKind};
-pub(crate) use stories::{Moment, Subject, Tale, arranged, lines};
+pub(crate) use stories::{MOST_LINES, Moment, Subject, Tale, arranged, lines};
 pub(crate) use subjects::Sample;
 pub use unanswered::Unanswered;
 pub use unprotected::longest_without_replica_ms;
@@ -280,11 +280,8 @@ impl Measures {
             lower_bounds: BTreeMap::new(),
         };
         measures.later_mut().facts = Unsaved(Some(Box::new(RunFacts {
-            steps: if tales.is_empty() {
-                log.steps()
-            } else {
-                Vec::new()
-            },
+            steps: log.steps(),
+            failing: run_facts::failing(history),
             names: log.names,
             tales,
             asides,

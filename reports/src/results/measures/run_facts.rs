@@ -1,9 +1,11 @@
 //! All that the answer about one run is made from. JSON has the same in words.
 
+use std::collections::BTreeSet;
+
 use super::Measures;
 use super::stories::{Moment, Subject, Tale};
-use crate::history::ClientError;
-use crate::results::facts::{Aside, Blame, Impact, Lost, Unexpected};
+use crate::history::{ClientError, History, Span};
+use crate::results::facts::{Access, Aside, Blame, Failing, Impact, Lost, Unexpected};
 use crate::results::words::{Names, paragraph};
 
 #[derive(Clone, Debug, Default)]
@@ -11,12 +13,14 @@ pub(crate) struct RunFacts {
     pub(crate) names: Names,
     /// One for each of [`Measures::stories`].
     pub(crate) tales: Vec<Tale>,
-    /// The events for a run without tales.
+    /// What the steps did, and the failovers, if they are few.
     pub(crate) steps: Vec<Moment>,
     /// One for each of [`Measures::side_effects`].
     pub(crate) asides: Vec<Aside>,
     /// The most frequent first.
     pub(crate) errors: Vec<(ClientError, u64)>,
+    /// `None` if no command for a shard has failed.
+    pub(crate) failing: Option<Failing>,
     pub(crate) unexpected: Vec<Unexpected>,
     /// If a script has caused one of them: whether it returned before that was over.
     pub(crate) has_script_returned: Option<bool>,
@@ -95,4 +99,22 @@ impl Measures {
             self.outages[index].explanation = paragraph(&sentences);
         }
     }
+}
+
+pub(super) fn failing(history: &History<'_>) -> Option<Failing> {
+    let [writes, reads] = [true, false].map(|is_write| history.clients.failed(is_write));
+    let access = match (writes.clone().next(), reads.clone().next()) {
+        (None, None) => return None,
+        (Some(_), None) => Access::Writes,
+        (None, Some(_)) => Access::Reads,
+        (Some(_), Some(_)) => Access::All,
+    };
+    let all = writes.chain(reads);
+    let shards: BTreeSet<_> = all.clone().map(|(shard, _)| shard).collect();
+    let times = all.map(|(_, sent_us)| sent_us);
+    Some(Failing {
+        access,
+        shards: shards.into_iter().collect(),
+        span: Span::new(times.clone().min()?, times.max()?),
+    })
 }

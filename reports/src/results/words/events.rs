@@ -45,6 +45,12 @@ impl StoryFact {
 
     pub(crate) fn said(&self, names: &Names) -> Vec<Said> {
         vec![match self {
+            Self::Fault(Injected::Random(fault)) => {
+                return vec![
+                    fault.said(names),
+                    say!("That is one of the drill's random faults."),
+                ];
+            }
             Self::Fault(fault) => fault.said(names),
             Self::Replica(replica, fact) => of_replica(names.node(*replica), fact, names),
             Self::Master(nodes, fact) => of_masters(&names.nodes(nodes), nodes.len(), fact, names),

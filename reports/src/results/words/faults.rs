@@ -29,6 +29,7 @@ impl Injected {
             | Self::Command(nodes, _) => names.nodes(nodes),
             Self::Step(..)
             | Self::BeforeDrill(_)
+            | Self::Random(_)
             | Self::Weather(_)
             | Self::Probe(_)
             | Self::NetworkBack
@@ -61,6 +62,7 @@ impl Injected {
             Self::Command(_, command) => say!("{who} get{s} the command `{}`.", shortened(command)),
             Self::Step(number, words) => say!("Step {number}: {words}."),
             Self::BeforeDrill(words) => say!("Before the drill: {words}."),
+            Self::Random(fault) => fault.said(names),
             Self::Weather(words) => say!("A random fault, {words}."),
             Self::Probe(words) => say!("After a failed probe, {words}."),
             Self::NetworkBack => say!("The network is back."),

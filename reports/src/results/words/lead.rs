@@ -4,7 +4,7 @@ use super::names::Who;
 use super::{Names, Said, time, times};
 use crate::history::Cause;
 use crate::results::facts::{
-    Access, Down, End, Felt, Impact, Injected, Origin, Reads, Resolution, Scope,
+    Access, Down, End, Failing, Felt, Impact, Injected, Origin, Reads, Resolution, Scope,
 };
 use crate::text::{counted, grouped, some_of};
 
@@ -38,17 +38,26 @@ impl Impact {
     pub(crate) fn headline(&self, names: &Names) -> Said {
         let (shards, how_long) = (names.scope(&self.down.scope), self.down.how_long());
         if let Some(gap) = self.longer_gap {
-            let least = if gap.is_lower_bound { "at least " } else { "" };
+            let least = if gap.length.is_lower_bound {
+                "at least "
+            } else {
+                ""
+            };
             let failed = if self.felt == Felt::Waited {
                 "were held up"
             } else {
                 "failed"
             };
-            return say!(
-                "Writes to {shards} {failed} for {least}{}, although the outage itself lasted only {}.",
-                time(gap.us),
-                times(self.down.shortest_us, self.down.longest_us)
-            );
+            let (commands, whole) = (gap.access.words()[0], time(gap.length.us));
+            let own = times(self.down.shortest_us, self.down.longest_us);
+            return match gap.outages {
+                ..2 => say!(
+                    "{commands} {shards} {failed} for {least}{whole}, although the outage itself lasted only {own}."
+                ),
+                count => say!(
+                    "{commands} {shards} {failed} for {least}{whole}, in {count} outages in a row, of which the first lasted {own}."
+                ),
+            };
         }
         match self.felt {
             Felt::Failed(access) => say!("{} {shards} failed {how_long}.", access.words()[0]),
@@ -150,7 +159,8 @@ impl Impact {
             Cause::WritesPaused => say!("{who} had paused writes."),
             Cause::NoOwner => say!("No node owned these slots."),
             Cause::Unreachable => say!("No client could reach {who}."),
-            Cause::Dead | Cause::Stalled(_) | Cause::CutOff | Cause::Rejoining => return None,
+            Cause::Rejoining => say!("{who} ran, but went on answering CLUSTERDOWN."),
+            Cause::Dead | Cause::Stalled(_) | Cause::CutOff => return None,
         })
     }
 }
@@ -227,7 +237,7 @@ impl OfRuns {
         }));
         all.extend((self.without_failover > 0).then(|| {
             say!(
-                "No replica took over in {}.",
+                "In {}, no replica took over.",
                 counted(self.without_failover, "run")
             )
         }));
@@ -243,6 +253,17 @@ pub(crate) fn share(runs: u64, all: u64) -> String {
         counted(all, "run")
     } else {
         some_of(runs, all, "run")
+    }
+}
+
+impl Failing {
+    pub(crate) fn said(&self, names: &Names) -> Said {
+        let shards = names.scope(&Scope::Shards(self.shards.clone()));
+        say!(
+            "Some {} {shards} failed over a period of {}.",
+            self.access.words()[1],
+            time(self.span.length_us())
+        )
     }
 }
 

@@ -128,6 +128,9 @@ impl Remedy {
                 say!("Set cluster-replica-no-failover no on a replica of each shard.")
             }
             Self::KillScript => say!("SCRIPT KILL ends a script that has not written yet."),
+            Self::Bgsave => {
+                say!("Use BGSAVE in place of SAVE, so that the master goes on serving.")
+            }
             Self::LowerBusyThreshold => {
                 say!("Keep busy-reply-threshold well below cluster-node-timeout.")
             }

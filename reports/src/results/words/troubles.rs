@@ -33,7 +33,7 @@ impl Aside {
                 name(node)
             ),
             Trouble::FailoverTimedOut(node) => say!(
-                "CLUSTER FAILOVER on {} timed out after {lasted}. Without FORCE, it needs an answer and all writes from the master.",
+                "CLUSTER FAILOVER on {} timed out after {lasted}. It needs the votes of most masters, and without FORCE also an answer from its own.",
                 name(node)
             ),
             Trouble::Supervised {

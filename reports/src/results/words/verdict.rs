@@ -90,7 +90,7 @@ pub(crate) fn unexpected(outages: &[&Unexpected], names: &Names) -> Vec<Said> {
             Unanswered::NoFailover => say!("No replica took over for {shards}."),
             Unanswered::AfterFailover => say!("The outage of {shards} went on after its failover."),
             Unanswered::Refused => {
-                say!("Writes to {shards} were refused for longer than a failover takes.")
+                say!("The drill does not expect writes to {shards} to stop for longer than cluster-node-timeout.")
             }
         });
     }
@@ -172,8 +172,12 @@ pub(crate) fn other_limits(met: usize) -> Said {
     )
 }
 
-pub(crate) fn not_judged(why: &str) -> Said {
-    say!("redrill cannot judge this: {}.", why.trim_end_matches('.'))
+pub(crate) fn not_judged(reasons: &[&str]) -> Said {
+    let each: Vec<&str> = reasons
+        .iter()
+        .map(|why| why.trim_end_matches('.'))
+        .collect();
+    say!("redrill cannot judge this: {}.", each.join("; "))
 }
 
 pub(crate) fn interrupted(seeds: usize) -> Said {

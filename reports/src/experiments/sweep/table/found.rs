@@ -30,7 +30,7 @@ impl Found {
             .iter()
             .filter(|run| run.why_incomplete(Measure::LostAckedWrites).is_none());
         Self {
-            stops: Spread::of_stops(&measured),
+            stops: Spread::of(measured.iter().map(|run| longest_stop(run))),
             runs: configuration.runs.len() as u64,
             failovers: measured.iter().map(|run| run.failovers.len()).sum(),
             losing_runs: losing.len() as u64,
@@ -41,6 +41,13 @@ impl Found {
     fn all(sweep: &Sweep) -> Vec<Self> {
         sweep.data.configurations.iter().map(Self::of).collect()
     }
+}
+
+/// As clients saw it. An outage also has the time in which a master took writes that were lost later.
+fn longest_stop(run: &Measures) -> Value {
+    let gaps = Spread::of(run.values(Measure::WriteGap));
+    let longest = gaps.or_else(|| Spread::of(run.values(Measure::CoverageGap)));
+    longest.map_or(Value::exact(0.0), |stops| stops.worst)
 }
 
 /// Without a full stop, because it is also the title of the page.

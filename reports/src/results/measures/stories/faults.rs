@@ -58,7 +58,18 @@ impl Log<'_> {
             FaultSource::Weather(_) if weather == Some(WeatherKind::Probe) => {
                 Injected::Probe(self.words(targets))
             }
-            FaultSource::Weather(_) => Injected::Weather(self.words(targets)),
+            FaultSource::Weather(_) => {
+                // The words of a pause have its cause.
+                let usual = if matches!(fault, FaultKind::Partition | FaultKind::Crash(_)) {
+                    self.usual(record, source, fault, targets)
+                } else {
+                    None
+                };
+                usual.map_or_else(
+                    || Injected::Weather(self.words(targets)),
+                    |fault| Injected::Random(Box::new(fault)),
+                )
+            }
         })
     }
 
@@ -197,8 +208,12 @@ impl Log<'_> {
         let last_us = times.fold(until_us, u64::max);
         let faults = moments.iter().filter(|moment| moment.kind == Kind::Fault);
         let ends = faults.filter_map(|moment| {
-            self.end_of_fault(moment.record)
-                .or_else(|| self.restart_of_replicas(moment))
+            // The return of a master is in the story of its outage.
+            if matches!(&moment.fact, StoryFact::Fault(Injected::Crash(victims, _)) if victims.masters.is_empty()) {
+                self.restart(moment)
+            } else {
+                self.end_of_fault(moment.record)
+            }
         });
         ends.filter(|end| {
             self.record(end.record).at_us <= last_us
@@ -210,15 +225,12 @@ impl Log<'_> {
         .collect()
     }
 
-    /// After a crash that has hit no master. The return of a master is in the story of its outage.
-    pub(super) fn restart_of_replicas(&self, fault: &Moment) -> Option<Moment> {
-        let StoryFact::Fault(Injected::Crash(victims, _)) = &fault.fact else {
-            return None;
-        };
-        let first = *victims.others.first()?;
-        if !victims.masters.is_empty() {
+    /// When the first victims of a crash start again during the drill.
+    pub(super) fn restart(&self, fault: &Moment) -> Option<Moment> {
+        if !matches!(fault.fact, StoryFact::Fault(Injected::Crash(..))) {
             return None;
         }
+        let first = *fault.nodes.first()?;
         let crashed_us = self.record(fault.record).at_us;
         let index = self.start(
             first,
@@ -228,7 +240,7 @@ impl Log<'_> {
             ),
         )?;
         let at_us = self.record(index).at_us;
-        let mut nodes = victims.others.clone();
+        let mut nodes = fault.nodes.clone();
         nodes.retain(|node| self.start(*node, Span::new(at_us, at_us)).is_some());
         let fact = StoryFact::Fault(Injected::Start(nodes.clone()));
         Some(self.moment(index, Kind::Change, &nodes, fact))

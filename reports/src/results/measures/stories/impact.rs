@@ -1,13 +1,14 @@
 //! What some outages meant for clients.
 
 use litemap::LiteMap;
+use redrill_sim::succession::LONGEST_REJOIN_US;
 use redrill_sim::trace::{Evidence, NodeNumber};
 
 use super::course::{Course, Ending};
 use super::{Group, Log};
 use crate::history::{Cause, Length, NOTABLE_US, Outage, Span, State};
 use crate::results::facts::{
-    Access, Delay, Down, End, Felt, Impact, Origin, Reads, Resolution, Scope,
+    Access, Delay, Down, End, Felt, Gap, Impact, Origin, Reads, Resolution, Scope,
 };
 
 /// Other shards always stop for an election, and clients always notice its end a little late. Neither takes so long.
@@ -18,9 +19,16 @@ impl Group<'_> {
         let outage = self.first.outage;
         let span = self.felt_span(outage);
         let felt = self.felt(span);
-        let gap = self.history.gaps(self.history.window(outage))[0];
-        let is_longer =
-            |gap: &Length| !outage.length.is_lower_bound && gap.us > span.length_us() + USUAL_US;
+        let longer_gap = if matches!(felt, Felt::Failed(_) | Felt::Waited) {
+            self.longer_gap(span)
+        } else {
+            None
+        };
+        let is_covered = outage.is_knock_on()
+            && self
+                .history
+                .notable_outages()
+                .any(|other| other.covers(outage));
         Impact {
             down: self.down(
                 self.scope(),
@@ -34,11 +42,7 @@ impl Group<'_> {
             } else {
                 None
             },
-            longer_gap: if matches!(felt, Felt::Failed(_) | Felt::Waited) {
-                gap.filter(is_longer)
-            } else {
-                None
-            },
+            longer_gap,
             others: self.others(),
             others_serve_reads: self.others_serve_reads(),
             resolution: self.resolution(),
@@ -46,13 +50,46 @@ impl Group<'_> {
             cause: self.origin(log),
             refusal: self.refusal(),
             has_replica: self.has_replica(),
-            is_told: outage.is_knock_on()
-                && outage.failovers.is_empty()
-                && self
-                    .history
-                    .notable_outages()
-                    .any(|other| other.covers(outage)),
+            is_told: outage.failovers.is_empty()
+                && (is_covered || longer_gap.is_some_and(|gap| self.continues_gap(gap))),
         }
+    }
+
+    fn longer_gap(&self, felt: Span) -> Option<Gap> {
+        let outage = self.first.outage;
+        let is_longer = |gap: &Length| gap.us > felt.length_us() + USUAL_US;
+        let [writes, reads] = self.history.gaps(self.history.window(outage));
+        let length = writes.filter(is_longer)?;
+        if outage.length.is_lower_bound {
+            return None;
+        }
+        let all = &self.history.outages;
+        let later =
+            all[all.partition_point(|other| other.span.from_us < outage.span.from_us)..].iter();
+        let during = later.take_while(|other| other.span.from_us < felt.from_us + length.us);
+        let has_reads = reads.is_some_and(|reads| reads.us + USUAL_US >= length.us);
+        Some(Gap {
+            length,
+            access: if has_reads {
+                Access::All
+            } else {
+                Access::Writes
+            },
+            outages: during
+                .filter(|other| other.is_notable && other.slots == outage.slots)
+                .count(),
+        })
+    }
+
+    /// Whether no write has succeeded since the last outage of these slots.
+    fn continues_gap(&self, gap: Gap) -> bool {
+        let (history, outage) = (self.history, self.first.outage);
+        let all = &history.outages;
+        let earlier = &all[..all.partition_point(|other| other.span.from_us < outage.span.from_us)];
+        let last = earlier
+            .iter()
+            .rfind(|other| other.is_notable && other.slots == outage.slots);
+        last.is_some_and(|last| history.gaps(history.window(last))[0] == Some(gap.length))
     }
 
     fn has_replica(&self) -> bool {
@@ -267,7 +304,8 @@ impl Group<'_> {
             let outage = course.outage;
             let own = course.further.iter().filter(|stretch| {
                 !stretch.state.is_master_lost()
-                    && stretch.state != State::Down(Cause::Rejoining)
+                    && (stretch.state != State::Down(Cause::Rejoining)
+                        || stretch.total_us > LONGEST_REJOIN_US + USUAL_US)
                     && (outage.absence.is_none()
                         || !matches!(
                             stretch.state,

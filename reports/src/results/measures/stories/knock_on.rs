@@ -79,6 +79,21 @@ impl<'a> Group<'a> {
         let Some(last) = all.max_by_key(|outage| outage.span.to_us) else {
             return Vec::new();
         };
+        // The FAIL mark of another master of the group can stop the others again for a moment.
+        let goes_on = |other: &&Outage| {
+            other.is_knock_on()
+                && other.span.from_us < last.span.to_us + AT_ONCE_US
+                && other.length.us < NOTABLE_US
+        };
+        let following = self
+            .history
+            .outages
+            .iter()
+            .filter(goes_on)
+            .max_by_key(|other| other.span.to_us);
+        let last = following
+            .filter(|other| other.span.to_us > last.span.to_us)
+            .unwrap_or(last);
         let end_us = last.span.to_us;
         // Otherwise the line with the end would also have the next outage.
         let is_down =

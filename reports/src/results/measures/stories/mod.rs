@@ -27,7 +27,7 @@ pub use self::because::Because;
 pub(super) use self::course::Course;
 pub(super) use self::group::{Group, groups};
 pub(super) use self::log::Log;
-pub(crate) use self::moments::{Moment, arranged, lines};
+pub(crate) use self::moments::{MOST_LINES, Moment, arranged, lines};
 use self::of_loss::Loss;
 pub use self::released::{Story, StoryEvent, StoryEventKind};
 use crate::results::facts::{Blame, Impact, Lost};

@@ -16,7 +16,7 @@ const AT_ONCE_MS: f64 = AT_ONCE_US as f64 / 1000.0;
 const TOGETHER_MS: f64 = 2000.0;
 
 /// A longer story loses its details.
-const MOST_LINES: usize = 8;
+pub(crate) const MOST_LINES: usize = 8;
 
 /// What a long story leaves out, in this order, and how many of each kind it keeps.
 const DETAILS: [(Kind, usize); 11] = [

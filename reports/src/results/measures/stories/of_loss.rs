@@ -301,6 +301,10 @@ impl<'a> Loss<'a> {
         let (heir, at_us) = self.heir()?;
         let written_us = self.first.executed_us.unwrap_or(self.first.acknowledged_us);
         if written_us > at_us {
+            // After several failovers, they need not be those of one old master.
+            if self.first.node == Some(heir) || self.first.node != self.last.node {
+                return None;
+            }
             return Some(self.log.of_master(
                 self.log.find(written_us, |_| true)?,
                 Kind::Losing,

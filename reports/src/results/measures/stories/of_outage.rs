@@ -5,6 +5,7 @@ use redrill_sim::succession::CRON_US;
 use redrill_sim::trace::{Event, FaultKind, PauseKind};
 
 use super::course::{Course, Ending};
+use super::moments::AT_ONCE_US;
 use super::{Because, Group, Log, Moment, StoryEventKind as Kind, Subject, Tale, replicas};
 use crate::history::{Absence, Cause, Fault, NOTABLE_US, Obstacle, Span, State, Stretch};
 use crate::results::facts::{ClusterFact, Detection, MasterFact, ReplicaFact, StoryFact};
@@ -35,6 +36,8 @@ impl Group<'_> {
             moments.extend(self.busy(log, absence));
         }
         moments.extend(log.twist(self.first.outage.main.node, self.first.outage.measured()));
+        let missing = self.obstacles().into_iter().take(1);
+        moments.extend(missing.filter_map(|node| log.twist(node, self.first.outage.measured())));
         moments.extend(self.wait_for_voters(log));
         moments.extend(self.starts_of_knock_ons(log));
         moments.extend(self.obstacle(log));
@@ -128,9 +131,9 @@ impl Group<'_> {
                 log.of_replica(index, Kind::Replicas, winner, ReplicaFact::CatchesUp)
             }),
         );
-        let alone = absence
-            .span
-            .until(self.first.ending_us(self.history).saturating_sub(1));
+        // A replica that starts together with its master reaches it.
+        let end_us = absence.span.to_us.min(self.first.ending_us(self.history));
+        let alone = absence.span.until(end_us.saturating_sub(AT_ONCE_US));
         let replicas = if absence.is_cut_off {
             &[]
         } else {

@@ -1,4 +1,4 @@
-//! The story of a run without an outage or a loss: what its steps did, and what that changed for the nodes.
+//! What the steps of a run did, and what that changed for the nodes. It is the story of a run without an outage or a loss.
 
 use super::{Log, Moment, arranged, replicas};
 use crate::history::Span;
@@ -26,11 +26,7 @@ impl Log<'_> {
         let mut moments = Vec::new();
         for fault in steps {
             let began = self.fault(fault.record);
-            moments.extend(
-                began
-                    .as_ref()
-                    .and_then(|began| self.restart_of_replicas(began)),
-            );
+            moments.extend(began.as_ref().and_then(|began| self.restart(began)));
             moments.extend(began);
             moments.extend(self.end_of_fault(fault.record));
         }

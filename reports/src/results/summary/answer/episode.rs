@@ -1,8 +1,9 @@
 //! The stories that a result tells together: the worst outage, the largest loss, and what happened at the same time.
 
 use super::Shown;
+use crate::history::NOTABLE_US;
 use crate::results::facts::{DataFact, Impact, Lost, StoryFact};
-use crate::results::measures::{Moment, Subject, Tale, arranged};
+use crate::results::measures::{MOST_LINES, Moment, Subject, Tale, arranged, lines};
 
 /// Further ones are only counted.
 const MOST_OUTAGES: usize = 2;
@@ -46,12 +47,14 @@ impl<'a> Episode<'a> {
                 moments.extend(&all[index].moments);
             }
         }
-        moments.extend(&facts.steps);
         moments.retain(|moment| is_event(&moment.fact));
         Self {
             all,
             indexes,
-            moments: arranged(moments.into_iter().cloned().collect()),
+            moments: with_steps(
+                arranged(moments.into_iter().cloned().collect()),
+                &facts.steps,
+            ),
         }
     }
 
@@ -68,6 +71,23 @@ impl<'a> Episode<'a> {
 
     pub(super) fn losses(&self) -> impl Iterator<Item = &'a Lost> {
         self.tales().filter_map(Tale::lost)
+    }
+}
+
+/// Adds what happened before and after a story, such as a failback, if there is room for all of it.
+fn with_steps(told: Vec<Moment>, steps: &[Moment]) -> Vec<Moment> {
+    let (Some(first), Some(last)) = (told.first(), told.last()) else {
+        return steps.to_vec();
+    };
+    let before = steps.iter().filter(|step| step.at_ms < first.at_ms);
+    let after = steps
+        .iter()
+        .filter(|step| step.at_ms > last.at_ms + NOTABLE_US as f64 / 1000.0);
+    let all: Vec<Moment> = before.chain(&told).chain(after).cloned().collect();
+    if lines(&all).count() <= MOST_LINES {
+        all
+    } else {
+        told
     }
 }
 

@@ -109,7 +109,7 @@ impl<'a> Assessment<'a> {
             .outages()
             .filter(|(index, _)| told.iter().all(|(other, _)| other != index));
         let untold: Vec<&Impact> = untold.map(|(_, impact)| impact).collect();
-        if let Some(longest_us) = untold.iter().map(|impact| impact.longest_us()).max() {
+        if let Some(longest_us) = untold.iter().map(|impact| impact.down.longest_us).max() {
             let scope = Scope::union(untold.iter().map(|impact| &impact.down.scope));
             all.push(lead::more_outages(untold.len(), &scope, longest_us, names));
         }
@@ -119,20 +119,20 @@ impl<'a> Assessment<'a> {
 
     fn without_outage(&self, run: Shown<'_>) -> Vec<Said> {
         let mut all = Vec::new();
-        if self.runs.len() > 1 || !is_about_cuts(run) {
-            let [total, ok] = [
-                |run: &Measures| run.operations.total,
-                |run: &Measures| run.operations.ok,
-            ]
-            .map(|count| self.measures().map(count).sum::<u64>());
-            all.push(match total - ok {
-                0 => lead::no_failed_command(total),
-                failed if self.runs.len() > 1 => rows::failed_commands(failed, total, &[]),
-                _ => run.failed_commands(),
-            });
-        }
-        if self.runs.len() == 1 {
+        let total: u64 = self.measures().map(|run| run.operations.total).sum();
+        let failed = total - self.measures().map(|run| run.operations.ok).sum::<u64>();
+        if failed == 0 {
+            all.push(lead::no_failed_command(total));
+        } else if self.runs.len() > 1 {
+            all.push(rows::failed_commands(failed, total, &[]));
+        } else if is_about_clients(run) {
             all.extend(stranded(run).flat_map(|aside| aside.said(&run.facts.names)));
+        } else {
+            let failing = run.facts.failing.as_ref();
+            all.push(failing.map_or_else(
+                || run.failed_commands(),
+                |failing| failing.said(&run.facts.names),
+            ));
         }
         let longest = self.statistic(Measure::CoverageGap, Statistic::Max);
         all.extend(
@@ -196,7 +196,9 @@ impl<'a> Assessment<'a> {
                 .fold(0, u64::max),
             unfinished: count(|impact| {
                 impact.down.end != End::Recovered
-                    || impact.longer_gap.is_some_and(|gap| gap.is_lower_bound)
+                    || impact
+                        .longer_gap
+                        .is_some_and(|gap| gap.length.is_lower_bound)
             }),
             without_failover: count(|impact| {
                 matches!(
@@ -274,11 +276,14 @@ impl<'a> Assessment<'a> {
     }
 }
 
-/// A cut has one length, which says more than the count of failed commands. Bad links make many short times of failures.
-pub(super) fn is_about_cuts(run: Shown<'_>) -> bool {
-    stranded(run)
-        .filter_map(Aside::stranded)
-        .any(|stranded| stranded.cut.is_some())
+/// Whether some clients have failed for most of the time in which any did. Bad links only make many short times.
+pub(super) fn is_about_clients(run: Shown<'_>) -> bool {
+    let whole_us = run
+        .facts
+        .failing
+        .as_ref()
+        .map_or(0, |failing| failing.span.length_us());
+    stranded(run).any(|aside| 2 * aside.span.length_us() >= whole_us)
 }
 
 /// The longest of each kind. A client that is cut off fails again after each failover, and that is still one cut.

@@ -6,8 +6,8 @@ use super::{Asker, Assessment, Episode, Label, Row, Shown};
 use crate::history::{Cause, Obstacle, Unfit};
 use crate::results::expectations::ExpectationOutcome;
 use crate::results::facts::{
-    Aside, Delay, Hurdle, Impact, Injected, MasterFact, Remedy, ReplicaFact, Resolution, StoryFact,
-    Trouble, WhyLost,
+    Access, Aside, Delay, Hurdle, Impact, Injected, MasterFact, Remedy, ReplicaFact, Resolution,
+    StoryFact, Trouble, WhyLost,
 };
 
 /// A master that pauses for more node-timeouts than this should be replaced.
@@ -108,6 +108,10 @@ impl Assessment<'_> {
             Some(Resolution::Elected(_) | Resolution::ElectedAfterReturn { .. })
         )
         .then(|| self.for_failover(run, impact, episode));
+        let is_save = impact.cause.iter().any(|origin| matches!(&origin.fault, Injected::Command(_, command) if command.eq_ignore_ascii_case("SAVE")));
+        if is_save {
+            return Remedy::Bgsave;
+        }
         of_delay
             .or(of_refusal)
             .or(of_stop)
@@ -156,7 +160,7 @@ impl Assessment<'_> {
         let is_weather = impact
             .cause
             .iter()
-            .any(|origin| matches!(origin.fault, Injected::Weather(_)));
+            .any(|origin| matches!(origin.fault, Injected::Weather(_) | Injected::Random(_)));
         let is_unwanted = is_weather
             || missed.any(|limit| {
                 [AnyMeasure::Failovers, AnyMeasure::FalseFailovers].contains(&limit.measure)
@@ -257,9 +261,11 @@ fn for_aside(aside: &Aside) -> Option<Remedy> {
     ) {
         return Some(Remedy::LookForOpenSlots);
     }
-    match aside.stranded()?.hurdle {
+    let stranded = aside.stranded()?;
+    match stranded.hurdle {
         Hurdle::Wait => Some(Remedy::ReplicaForWait),
-        Hurdle::WrongNode => Some(Remedy::RefreshOnErrors),
+        // A read may go to a replica on purpose.
+        Hurdle::WrongNode => (stranded.access != Access::Reads).then_some(Remedy::RefreshOnErrors),
         Hurdle::NoContact
         | Hurdle::OldAddress
         | Hurdle::NoAddress

@@ -172,14 +172,14 @@ impl Assessment<'_> {
 
     fn of_clients(&self, run: Shown<'_>) -> Vec<Said> {
         let operations = &run.measures.operations;
-        let has_other_lead = run.facts.worst_outage().is_some() || lead::is_about_cuts(run);
+        let has_other_lead = run.facts.worst_outage().is_some() || run.facts.failing.is_some();
         let has_counts = self.runs.len() == 1;
         let mut all = Vec::new();
         all.extend(
             (has_counts && has_other_lead && operations.total > operations.ok)
                 .then(|| run.failed_commands()),
         );
-        if !has_counts || run.facts.worst_outage().is_some() {
+        if !has_counts || run.facts.worst_outage().is_some() || !lead::is_about_clients(run) {
             all.extend(lead::stranded(run).flat_map(|aside| aside.said(&run.facts.names)));
         }
         all.extend(

@@ -113,11 +113,8 @@ impl Assessment<'_> {
                     .flat_map(|run| run.unknowns.iter().chain(&run.error))
                     .filter_map(|why| why.lines().next())
                     .collect();
-                reasons
-                    .into_iter()
-                    .take(MOST)
-                    .map(verdict::not_judged)
-                    .collect()
+                let reasons: Vec<&str> = reasons.into_iter().take(MOST).collect();
+                vec![verdict::not_judged(&reasons)]
             }
         };
         let is_rare = (1..self.runs.len()).contains(&runs.len());
