@@ -301,7 +301,7 @@ fn the_only_master_beside_a_spare_node_needs_no_operator() {
 fn a_node_that_was_reset_belongs_to_no_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER RESET"; on = "r1""#];
     let parts = [
-        "m1 has no replica, so its data are lost if it fails",
+        "m1 has no replica, so nothing can take over if it fails",
         "r1 knows no other node",
         "CLUSTER MEET",
     ];

@@ -440,6 +440,21 @@ fn a_story_has_what_decided_and_what_came_later() {
             "Some reads from m1's shard failed over a period of",
             "reload their slot map",
         ),
+        (
+            "workload.wait-for-replicas = 1\nstep = [{ at = '1s', crash = 'r1' }, { at = '2s', stall = 'm1', for = '1500ms' }, { at = '5s', stall = 'm1', for = '8s' }]",
+            "mark m1 as FAIL",
+            "in a row",
+        ),
+        (
+            "step = [{ at = '1s', partition = ['m2', 'r2'] }, { at = '2s', crash = 'm1' }]",
+            "had no replica in sync",
+            "normal failover",
+        ),
+        (
+            "cluster.replicas-per-master = 2\nworkload.wait-for-replicas = 1\nstep = [{ at = '1s', cut = ['r1a', 'r1b'], for = '9s' }]",
+            "WAIT found too few replicas",
+            "more replicas than",
+        ),
     ]);
 }
 
@@ -467,6 +482,11 @@ fn a_remedy_fits_the_cluster_and_all_that_went_wrong() {
             "cluster = { masters = 4, zones = ['a', 'b', 'c'] }\nstep = [{ at = '1s', crash = 'zone:a' }]",
             "no single failure takes half of them",
             "over three zones",
+        ),
+        (
+            "cluster.zones = ['a', 'b', 'c']\nstep = [{ at = '1s', crash = ['zone:a', 'zone:b'] }]",
+            "An election needs 2 of the 3 masters",
+            "Place the masters",
         ),
         (
             "cluster.replicas-per-master = 2\nconfig.min-replicas-to-write = 1\nstep = [{ at = '1s', crash = ['r1a', 'r1b'] }]",
@@ -505,4 +525,15 @@ fn the_verdict_of_several_runs_holds_for_each_of_them() {
         text.contains("expect = \"any\"") && !text.contains("no-failover"),
         "{text}"
     );
+}
+
+#[test]
+fn a_client_that_writes_rarely_does_not_prolong_an_outage() {
+    let keys = "duration = '40s'\nworkload.clients.rate = '3/s'\nstep = [{ at = '10s', stall = 'm1', for = '2s' }]";
+    let text = told(&Drill::parse(keys).unwrap().seeds(0..20));
+    assert!(
+        text.contains(" 2.0 s") && !text.contains("2.0 to "),
+        "{text}"
+    );
+    assert!(!text.contains("was not over"), "{text}");
 }

@@ -538,13 +538,20 @@ fn a_sweep_without_objectives_begins_with_what_it_found() {
     assert_says(
         &timeouts,
         &said,
-        &["Writes were lost", "at least 1", "Take "],
+        &["Writes were lost", "s or more, dep", "Take "],
     );
 
     let restarts = swept("", "step.1.restart-after=100ms,5s", &[]);
     assert_says(
         &restarts,
         &["Writes were lost in 4 of 8 runs."],
+        &["None of the"],
+    );
+
+    let of_reads = swept_drill(&format!("workload.writes = 0\n{FAILURE}"), TIMEOUTS, &[]);
+    assert_says(
+        &of_reads,
+        &["Whether writes were lost is unknown for 8 of 8 runs."],
         &["None of the"],
     );
 

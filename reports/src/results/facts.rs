@@ -292,6 +292,12 @@ impl Impact {
             .map_or(self.down.longest_us, |gap| gap.length.us)
     }
 
+    /// During the time of [`Self::longest_us`].
+    pub(crate) fn felt_longest(&self) -> Felt {
+        self.longer_gap
+            .map_or(self.felt, |gap| Felt::Failed(gap.access))
+    }
+
     /// Whether replicas took over in the usual time, and clients found them at once.
     pub(crate) const fn is_plain_failover(&self) -> bool {
         matches!(self.resolution, Some(Resolution::Elected(_)))
@@ -322,7 +328,9 @@ impl Impact {
 pub(crate) struct Gap {
     pub(crate) length: Length,
     pub(crate) access: Access,
-    /// How many of that shard began in it.
+    /// Whether writes still failed when the drill ended.
+    pub(crate) is_open: bool,
+    /// How many of the same kind came in a row.
     pub(crate) outages: usize,
 }
 

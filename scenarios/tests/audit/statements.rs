@@ -97,7 +97,7 @@ impl Said<'_> {
             Statement::MarkedFail => self.nodes.iter().any(|node| self.is_marked(*node, at)) && each(&|node| self.is_marked(node, at + TOGETHER_MS)),
             Statement::Starts => each(&|node| self.changes(node).any(|(when, change)| same(when, at) && change == ProcessChange::Started)),
             Statement::WritesLate => {
-                let mut writes = log.operations.iter().filter(|each| each.is_write && each.is_ok() && each.node == Some(self.nodes[0]));
+                let mut writes = log.operations.iter().filter(|each| each.is_write && each.is_ok() && each.is_kept != Some(true) && each.node == Some(self.nodes[0]));
                 writes.any(|write| self.times[0].contains(write.span.to - at)) || self.times[0].to < 2.0
             }
             Statement::Won => each(&|node| log.wins.iter().any(|win| win.new == node && at_most(win.at, at))) && log.wins.iter().any(|win| same(win.at, at) && self.nodes.contains(&win.new)),
@@ -217,7 +217,7 @@ impl Said<'_> {
             .find(|span| same(span.from, self.event.at_ms))
     }
 
-    /// By its last word about that, or by one a moment later. A node that starts is down until it says otherwise.
+    /// By its last word about that. Of several nodes, by one a moment before or after. A node that starts is down until it says otherwise.
     fn is_down(&self, node: u16) -> bool {
         let at = self.event.at_ms;
         let states = self
@@ -231,9 +231,10 @@ impl Said<'_> {
         let states: Vec<(f64, bool)> = states.collect();
         let last = states.iter().rfind(|(when, _)| at_most(*when, at));
         last.is_some_and(|(_, ok)| !ok)
-            || states
-                .iter()
-                .any(|(when, ok)| !ok && (when - at).abs() <= TOGETHER_MS)
+            || self.nodes.len() > 1
+                && states
+                    .iter()
+                    .any(|(when, ok)| !ok && (when - at).abs() <= TOGETHER_MS)
     }
 
     fn is_marked(&self, master: u16, by_ms: f64) -> bool {

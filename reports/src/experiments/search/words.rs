@@ -13,7 +13,7 @@ use crate::text::{capitalized, counted, servers, some_of, span};
 /// A share of runs within this distance of 50 % is called half.
 const ABOUT_HALF: f64 = 0.1;
 
-/// The default of `--seeds`.
+/// The default of `--seeds` for the built-in nodes.
 const USUAL_RUNS: usize = 60;
 
 /// The columns of a bar for all runs.

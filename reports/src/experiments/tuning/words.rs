@@ -12,7 +12,7 @@ use redrill_sim::words::list;
 /// TCP waits 200 ms before it sends a lost packet again, and twice as long each further time.
 const LOW_MS: u64 = 1000;
 
-/// The default of `--seeds`.
+/// The default of `--seeds` for the built-in nodes.
 const USUAL_RUNS: usize = 40;
 
 /// That of Redis.

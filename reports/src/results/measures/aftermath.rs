@@ -183,7 +183,7 @@ impl Shards<'_> {
         let name = self.name(master);
         if self.replicas_of(node).next().is_none() {
             return Some(Problem::new(format!(
-                "{name} has no replica, so its data are lost if it fails"
+                "{name} has no replica, so nothing can take over if it fails"
             )));
         }
         // A refused replica is a dead end, which has its own sentence.
@@ -208,7 +208,7 @@ impl Shards<'_> {
         };
         Some(Problem {
             problem: format!(
-                "{name} has no replica in sync, so its data are lost if it fails: {why}"
+                "{name} has no replica in sync, so its writes have no second copy: {why}"
             ),
             remedy,
         })

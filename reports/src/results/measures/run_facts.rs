@@ -38,8 +38,9 @@ impl RunFacts {
 
     /// The first of the longest ones that did not end, or else of all.
     pub(crate) fn worst_outage(&self) -> Option<(usize, &Impact)> {
-        self.outages()
-            .min_by_key(|(_, impact)| std::cmp::Reverse((impact.down.end, impact.longest_us())))
+        self.outages().min_by_key(|(_, impact)| {
+            std::cmp::Reverse((impact.down.end, impact.longest_us(), impact.down.longest_us))
+        })
     }
 
     /// The largest first.

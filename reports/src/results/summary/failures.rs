@@ -64,6 +64,18 @@ pub(super) fn worst_first(
     failures.into_iter().map(|(_, failure)| failure).collect()
 }
 
+/// As clients felt it, if the run still has its facts.
+fn felt_outage_ms(run: &RunSummary) -> f64 {
+    let worst = run
+        .measures
+        .as_ref()
+        .and_then(|run| run.facts()?.worst_outage());
+    worst.map_or_else(
+        || longest_outage_ms(run),
+        |(_, impact)| impact.longest_us() as f64 / 1000.0,
+    )
+}
+
 fn longest_outage_ms(run: &RunSummary) -> f64 {
     let outages = run.measures.iter().flat_map(|run| &run.outages);
     outages.map(|outage| outage.lasted_ms).fold(0.0, f64::max)
@@ -322,7 +334,7 @@ impl Summary {
         // `rev`, because `max_by` returns the last of equal runs.
         let lost = |run: &RunSummary| run.measures.as_ref().map(|run| run.lost_acked_writes);
         let longest = measured.rev().max_by(|one, other| {
-            let by_outage = longest_outage_ms(one).total_cmp(&longest_outage_ms(other));
+            let by_outage = felt_outage_ms(one).total_cmp(&felt_outage_ms(other));
             lost(one).cmp(&lost(other)).then(by_outage)
         });
         let failed = self.failed_seeds().into_iter().find(|seed| {

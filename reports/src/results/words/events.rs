@@ -193,7 +193,7 @@ fn blocked(who: &Who, pause: PauseKind, time: &str) -> Said {
         PauseKind::Fork => say!("A fork blocks {who} for {time}."),
         PauseKind::Save => say!("{who} is blocked for {time} while it saves its data."),
         PauseKind::Loading => {
-            say!("{who} loads its data for {time}, and does not respond.")
+            say!("{who} loads its data for {time}, and serves no key meanwhile.")
         }
         PauseKind::Migrate => {
             say!("A MIGRATE blocks {who} for {time}, because its target does not answer.")

@@ -43,19 +43,14 @@ impl Impact {
             } else {
                 ""
             };
-            let failed = if self.felt == Felt::Waited {
-                "were held up"
-            } else {
-                "failed"
-            };
             let (commands, whole) = (gap.access.words()[0], time(gap.length.us));
             let own = times(self.down.shortest_us, self.down.longest_us);
             return match gap.outages {
                 ..2 => say!(
-                    "{commands} {shards} {failed} for {least}{whole}, although the outage itself lasted only {own}."
+                    "{commands} {shards} failed for {least}{whole}, although the outage itself lasted only {own}."
                 ),
                 count => say!(
-                    "{commands} {shards} {failed} for {least}{whole}, in {count} outages in a row, of which the first lasted {own}."
+                    "{commands} {shards} failed for {least}{whole}, in {count} outages in a row, of which the first lasted {own}."
                 ),
             };
         }
@@ -279,9 +274,10 @@ pub(crate) fn short_pause(us: u64) -> Said {
     say!("No shard paused for more than {}.", time(us))
 }
 
-pub(crate) fn failovers(count: u64) -> Said {
+pub(crate) fn failovers(count: u64, runs: usize) -> Said {
     match count {
         0 => say!("There was no failover."),
+        _ if runs > 1 => say!("All runs together had {}.", counted(count, "failover")),
         _ => say!(
             "There {} {}.",
             super::was(count),

@@ -32,7 +32,7 @@ pub(crate) fn nothing() -> Said {
 }
 
 pub(crate) fn no_writes() -> Said {
-    say!("No write was acknowledged, so this run does not show whether data would be lost.")
+    say!("No write was acknowledged, so the drill does not show whether data would be lost.")
 }
 
 pub(crate) fn nothing_of_clients() -> Said {

@@ -44,21 +44,16 @@ impl Aside {
                 has_ended,
             } => {
                 let mut all = vec![supervised(name(node), words)];
-                all.extend((*times > 1).then(|| {
-                    say!(
-                        "That happens {}.",
-                        if *times == 2 {
-                            "twice".to_owned()
-                        } else {
-                            format!("{times} times")
-                        }
-                    )
-                }));
-                all.push(match (is_pending, has_ended) {
-                    (false, true) => say!("It is ready again after {lasted}."),
-                    (false, false) => say!("It is not ready again when the run ends."),
-                    (true, true) => say!("That lasts for {lasted}."),
-                    (true, false) => say!("That is still so when the run ends."),
+                if *times > 1 {
+                    // A node in a crash loop is "ready" at each start, unless it has a readiness probe.
+                    all.push(say!("That happens {times} times in {lasted}."));
+                }
+                all.extend(match (is_pending, has_ended) {
+                    (_, true) if *times > 1 => None,
+                    (false, true) => Some(say!("It is ready again after {lasted}.")),
+                    (false, false) => Some(say!("It is not ready again when the run ends.")),
+                    (true, true) => Some(say!("That lasts for {lasted}.")),
+                    (true, false) => Some(say!("That is still so when the run ends.")),
                 });
                 return all;
             }

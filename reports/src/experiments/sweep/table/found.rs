@@ -1,5 +1,6 @@
 //! What a sweep without objectives has found: how long writes stopped, and whether any were lost.
 
+use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::scenario::Measure;
 
 use super::{NONE, Page, varied};
@@ -7,6 +8,9 @@ use crate::experiments::sweep::{Configuration, Sweep};
 use crate::results::lead::Spread;
 use crate::results::measures::{Measures, Value};
 use crate::text::{counted, grouped, short_time, some_of, span};
+
+/// Seeds alone can make a smaller difference between the medians of a few runs.
+const CLEARLY_LONGER: f64 = 1.25;
 
 /// Of one configuration.
 struct Found {
@@ -23,18 +27,21 @@ impl Found {
     fn of(configuration: &Configuration) -> Self {
         let all = configuration.runs.iter();
         let measured: Vec<&Measures> = all.filter_map(|run| run.measures.as_ref()).collect();
-        let (losing, others): (Vec<&Measures>, Vec<&Measures>) = measured
-            .iter()
-            .partition(|run| run.lost_acked_writes > 0 || !run.lost_shards.is_empty());
-        let checked = others
-            .iter()
-            .filter(|run| run.why_incomplete(Measure::LostAckedWrites).is_none());
+        let has_lost = |run: &Measures| run.lost_acked_writes > 0 || !run.lost_shards.is_empty();
+        let losing = measured.iter().filter(|run| has_lost(run)).count();
+        let checked = configuration.runs.iter().filter(|run| {
+            let has_writes = run.invariants.get(&Invariant::D) != Some(&RuleResult::NotTested);
+            let is_clean = |run: &Measures| {
+                !has_lost(run) && run.why_incomplete(Measure::LostAckedWrites).is_none()
+            };
+            has_writes && run.measures.as_ref().is_some_and(is_clean)
+        });
         Self {
             stops: Spread::of(measured.iter().map(|run| longest_stop(run))),
             runs: configuration.runs.len() as u64,
             failovers: measured.iter().map(|run| run.failovers.len()).sum(),
-            losing_runs: losing.len() as u64,
-            unchecked_runs: (configuration.runs.len() - losing.len() - checked.count()) as u64,
+            losing_runs: losing as u64,
+            unchecked_runs: (configuration.runs.len() - losing - checked.count()) as u64,
         }
     }
 
@@ -64,7 +71,7 @@ pub(super) fn outages(sweep: &Sweep) -> String {
     let Some(typical) = Spread::of_ms(all.iter().map(|stops| stops.typical_ms)) else {
         return "No run could be measured".to_owned();
     };
-    let least = if is_open { "at least " } else { "" };
+    let more = if is_open { " or more" } else { "" };
     let [shortest, longest] = [typical.least_ms, typical.worst.value].map(stop);
     let axes = varied(sweep).join(" and ");
     if worst_ms == 0.0 && is_open {
@@ -73,16 +80,19 @@ pub(super) fn outages(sweep: &Sweep) -> String {
         "Writes stopped in no run".to_owned()
     } else if typical.worst.value == 0.0 {
         format!(
-            "The worst run had a write outage of {least}{}",
+            "The worst run had a write outage of {}{more}",
             stop(worst_ms)
         )
     } else if shortest == longest {
-        format!("In a typical run, the longest write outage was {least}{longest}")
+        format!("In a typical run, the longest write outage was {longest}{more}")
     } else {
         let range = span(&shortest, " to ", &longest);
-        format!(
-            "In a typical run, the longest write outage was {least}{range}, depending on {axes}"
-        )
+        let cause = if typical.worst.value > CLEARLY_LONGER * typical.least_ms {
+            format!(", depending on {axes}")
+        } else {
+            String::new()
+        };
+        format!("In a typical run, the longest write outage was {range}{more}{cause}")
     }
 }
 

@@ -1,12 +1,15 @@
 //! What some outages meant for clients.
 
+use std::iter::successors;
+
 use litemap::LiteMap;
 use redrill_sim::succession::LONGEST_REJOIN_US;
 use redrill_sim::trace::{Evidence, NodeNumber};
 
 use super::course::{Course, Ending};
+use super::moments::AT_ONCE_US;
 use super::{Group, Log};
-use crate::history::{Cause, Length, NOTABLE_US, Outage, Span, State};
+use crate::history::{Cause, History, NOTABLE_US, Outage, Span, State};
 use crate::results::facts::{
     Access, Delay, Down, End, Felt, Gap, Impact, Origin, Reads, Resolution, Scope,
 };
@@ -19,7 +22,8 @@ impl Group<'_> {
         let outage = self.first.outage;
         let span = self.felt_span(outage);
         let felt = self.felt(span);
-        let longer_gap = if matches!(felt, Felt::Failed(_) | Felt::Waited) {
+        let continues_row = self.continues_row();
+        let longer_gap = if matches!(felt, Felt::Failed(_)) && !continues_row {
             self.longer_gap(span)
         } else {
             None
@@ -50,23 +54,26 @@ impl Group<'_> {
             cause: self.origin(log),
             refusal: self.refusal(),
             has_replica: self.has_replica(),
-            is_told: outage.failovers.is_empty()
-                && (is_covered || longer_gap.is_some_and(|gap| self.continues_gap(gap))),
+            is_told: outage.failovers.is_empty() && (is_covered || continues_row),
         }
     }
 
+    /// A client that writes rarely has a long gap too, so commands must also have failed for longer.
     fn longer_gap(&self, felt: Span) -> Option<Gap> {
-        let outage = self.first.outage;
-        let is_longer = |gap: &Length| gap.us > felt.length_us() + USUAL_US;
-        let [writes, reads] = self.history.gaps(self.history.window(outage));
-        let length = writes.filter(is_longer)?;
-        if outage.length.is_lower_bound {
+        let (history, outage) = (self.history, self.first.outage);
+        let [writes, reads] = history.gaps(history.window(outage));
+        let length = writes.filter(|gap| gap.us > felt.length_us() + USUAL_US)?;
+        let around = Span::new(
+            felt.to_us.saturating_sub(length.us),
+            felt.from_us + length.us,
+        );
+        let failing = history
+            .clients
+            .replies(true, &outage.slots, around)
+            .failing?;
+        if outage.length.is_lower_bound || failing.length_us() < felt.length_us() + NOTABLE_US {
             return None;
         }
-        let all = &self.history.outages;
-        let later =
-            all[all.partition_point(|other| other.span.from_us < outage.span.from_us)..].iter();
-        let during = later.take_while(|other| other.span.from_us < felt.from_us + length.us);
         let has_reads = reads.is_some_and(|reads| reads.us + USUAL_US >= length.us);
         Some(Gap {
             length,
@@ -75,21 +82,17 @@ impl Group<'_> {
             } else {
                 Access::Writes
             },
-            outages: during
-                .filter(|other| other.is_notable && other.slots == outage.slots)
-                .count(),
+            is_open: length.is_lower_bound
+                && failing.to_us + NOTABLE_US >= history.times.healed_us(),
+            outages: successors(Some(outage), |last| history.next_in_row(last)).count(),
         })
     }
 
-    /// Whether no write has succeeded since the last outage of these slots.
-    fn continues_gap(&self, gap: Gap) -> bool {
-        let (history, outage) = (self.history, self.first.outage);
-        let all = &history.outages;
+    fn continues_row(&self) -> bool {
+        let (all, outage) = (&self.history.outages, self.first.outage);
         let earlier = &all[..all.partition_point(|other| other.span.from_us < outage.span.from_us)];
-        let last = earlier
-            .iter()
-            .rfind(|other| other.is_notable && other.slots == outage.slots);
-        last.is_some_and(|last| history.gaps(history.window(last))[0] == Some(gap.length))
+        let last = earlier.iter().rfind(|other| other.slots == outage.slots);
+        last.is_some_and(|last| last.is_notable && last.is_repeated_by(outage))
     }
 
     fn has_replica(&self) -> bool {
@@ -337,4 +340,29 @@ fn is_mostly_knock_on(outage: &Outage) -> bool {
         .iter()
         .filter(|stretch| stretch.state.is_knock_on());
     2 * stretches.map(|stretch| stretch.total_us).sum::<u64>() > outage.length.us
+}
+
+impl Outage {
+    /// Whether a later one is more of the same, as when each fsync blocks a master.
+    fn is_repeated_by(&self, next: &Self) -> bool {
+        next.span.from_us < self.span.to_us + AT_ONCE_US
+            && (next.main.state, next.main.node, next.fault)
+                == (self.main.state, self.main.node, self.fault)
+            && next.length.us < self.length.us + USUAL_US
+            && next.is_notable
+            && next.failovers.is_empty()
+            && !next.length.is_lower_bound
+    }
+}
+
+impl History<'_> {
+    fn next_in_row(&self, outage: &Outage) -> Option<&Outage> {
+        let later = self
+            .outages
+            .partition_point(|other| other.span.from_us < outage.span.to_us);
+        let next = self.outages[later..]
+            .iter()
+            .find(|other| other.slots == outage.slots)?;
+        outage.is_repeated_by(next).then_some(next)
+    }
 }

@@ -375,10 +375,12 @@ impl<'a> Loss<'a> {
 }
 
 fn changes_persistence(command: &str) -> bool {
-    let mut words = command.split_whitespace();
-    words.any(|word| {
-        ["appendonly", "appendfsync"]
-            .iter()
-            .any(|name| word.eq_ignore_ascii_case(name))
-    })
+    let command = command.to_ascii_lowercase();
+    let words: Vec<&str> = command.split_whitespace().collect();
+    let ["config", "set", settings @ ..] = &words[..] else {
+        return false;
+    };
+    settings
+        .iter()
+        .any(|word| ["appendonly", "appendfsync"].contains(word))
 }

@@ -79,10 +79,12 @@ fn with_steps(told: Vec<Moment>, steps: &[Moment]) -> Vec<Moment> {
     let (Some(first), Some(last)) = (told.first(), told.last()) else {
         return steps.to_vec();
     };
-    let before = steps.iter().filter(|step| step.at_ms < first.at_ms);
-    let after = steps
+    // An election without any step before it would have no cause.
+    let steps = steps
         .iter()
-        .filter(|step| step.at_ms > last.at_ms + NOTABLE_US as f64 / 1000.0);
+        .skip_while(|step| !matches!(step.fact, StoryFact::Fault(_)));
+    let before = steps.clone().filter(|step| step.at_ms < first.at_ms);
+    let after = steps.filter(|step| step.at_ms > last.at_ms + NOTABLE_US as f64 / 1000.0);
     let all: Vec<Moment> = before.chain(&told).chain(after).cloned().collect();
     if lines(&all).count() <= MOST_LINES {
         all

@@ -145,7 +145,7 @@ impl<'a> Assessment<'a> {
                 all.push(lead::replaced(&one.promoted, &one.node, !one.is_false))
             }
             _ if failovers.at_least => {}
-            _ => all.push(lead::failovers(failovers.value as u64)),
+            _ => all.push(lead::failovers(failovers.value as u64, self.runs.len())),
         }
         all
     }
@@ -162,12 +162,16 @@ impl<'a> Assessment<'a> {
             |has: fn(&Impact) -> bool| worst.iter().filter(|impact| has(impact)).count() as u64;
         let felt = if worst
             .iter()
-            .all(|impact| impact.felt == first.felt && impact.longer_gap.is_none())
+            .all(|impact| impact.felt_longest() == first.felt_longest())
         {
-            Some(first.felt)
+            Some(first.felt_longest())
         } else {
-            let writes_failed =
-                count(|impact| matches!(impact.felt, Felt::Failed(Access::All | Access::Writes)));
+            let writes_failed = count(|impact| {
+                matches!(
+                    impact.felt_longest(),
+                    Felt::Failed(Access::All | Access::Writes)
+                )
+            });
             (writes_failed == worst.len() as u64).then_some(Felt::Failed(Access::Writes))
         };
         let scope = if worst
@@ -196,9 +200,7 @@ impl<'a> Assessment<'a> {
                 .fold(0, u64::max),
             unfinished: count(|impact| {
                 impact.down.end != End::Recovered
-                    || impact
-                        .longer_gap
-                        .is_some_and(|gap| gap.length.is_lower_bound)
+                    || impact.longer_gap.is_some_and(|gap| gap.is_open)
             }),
             without_failover: count(|impact| {
                 matches!(

@@ -7,7 +7,7 @@ use crate::history::{Cause, Obstacle, Unfit};
 use crate::results::expectations::ExpectationOutcome;
 use crate::results::facts::{
     Access, Aside, Delay, Hurdle, Impact, Injected, MasterFact, Remedy, ReplicaFact, Resolution,
-    StoryFact, Trouble, WhyLost,
+    StoryFact, Trouble, Victims, WhyLost,
 };
 
 /// A master that pauses for more node-timeouts than this should be replaced.
@@ -59,7 +59,12 @@ impl Assessment<'_> {
         let for_outage = outage.map(|(_, impact)| self.for_outage(run, impact, episode));
         let for_loss = episode.losses().next().map(|lost| for_loss(&lost.why));
         let mut all: Vec<Remedy> = for_outage.into_iter().chain(for_loss).collect();
-        all.extend(run.facts.asides.iter().find_map(for_aside));
+        all.extend(
+            run.facts
+                .asides
+                .iter()
+                .find_map(|aside| for_aside(aside, episode)),
+        );
         if all.is_empty() {
             let mut facts = episode.moments.iter().map(|moment| &moment.fact);
             let has_outrun_backlog = facts
@@ -202,8 +207,11 @@ fn for_delay(delay: &Delay, impact: &Impact) -> Option<Remedy> {
             Remedy::ThreeMasters
         }
         Obstacle::NoQuorum(masters) => {
-            let (hit, voters) = (victims?.masters.len(), masters.quorum.voters);
-            (2 * hit >= voters && hit < voters).then_some(placement(Remedy::SeparateMasters))?
+            let hit = victims?;
+            let (lost, voters) = (hit.masters.len(), masters.quorum.voters);
+            // No placement survives the loss of all nodes, or of two of three zones.
+            let is_single = hit.zone.is_some() || lost < voters && hit.zones < 3;
+            (2 * lost >= voters && is_single).then_some(placement(Remedy::SeparateMasters))?
         }
         Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority => delay
             .missing
@@ -235,9 +243,7 @@ fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
         Cause::OutOfMemory => Some(Remedy::RaiseMaxmemory),
         Cause::TooFewReplicas => {
             let hit = impact.cause.as_ref()?.fault.victims()?;
-            // Several replicas of one shard may have been enough for any single failure.
-            let is_single = hit.masters.len() + hit.others.len() == 1 || hit.zone.is_some();
-            is_single.then_some(Remedy::SecondReplica)
+            is_single(hit).then_some(Remedy::SecondReplica)
         }
         Cause::Dead
         | Cause::Stalled(_)
@@ -251,7 +257,12 @@ fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
     }
 }
 
-fn for_aside(aside: &Aside) -> Option<Remedy> {
+/// After a larger failure, a shard can lack replicas although it had enough for any single one.
+const fn is_single(hit: &Victims) -> bool {
+    hit.masters.len() + hit.others.len() == 1 || hit.zone.is_some()
+}
+
+fn for_aside(aside: &Aside, episode: &Episode<'_>) -> Option<Remedy> {
     if matches!(
         aside.trouble,
         Trouble::Unfinished {
@@ -263,7 +274,16 @@ fn for_aside(aside: &Aside) -> Option<Remedy> {
     }
     let stranded = aside.stranded()?;
     match stranded.hurdle {
-        Hurdle::Wait => Some(Remedy::ReplicaForWait),
+        Hurdle::Wait => {
+            let hits = episode.moments.iter().filter_map(|moment| {
+                let StoryFact::Fault(fault) = &moment.fact else {
+                    return None;
+                };
+                fault.victims()
+            });
+            matches!(hits.collect::<Vec<_>>()[..], [only] if is_single(only))
+                .then_some(Remedy::ReplicaForWait)
+        }
         // A read may go to a replica on purpose.
         Hurdle::WrongNode => (stranded.access != Access::Reads).then_some(Remedy::RefreshOnErrors),
         Hurdle::NoContact

@@ -2,12 +2,12 @@
 
 use litemap::LiteMap;
 use redrill_sim::checkers::{Invariant, RuleResult};
+use redrill_sim::trace::NodeNumber;
 use tiny_sort::stable::sort_by_key;
 
 use super::{Asker, Assessment, Episode, Label, Row, Shown, lead};
 use crate::history::Cause;
 use crate::results::facts::{Aside, MasterFact, StoryFact, Trouble};
-use crate::results::measures::SideEffect;
 use crate::results::summary::explanations::problem;
 use crate::results::words::{Said, losses, rows};
 
@@ -33,21 +33,21 @@ impl Shown<'_> {
 
     /// What went wrong beside the outages. After a master was lost, its shard is always without a replica for some time.
     pub(super) fn troubles(&self) -> impl Iterator<Item = &Aside> {
-        let follows_outage = |effect: &SideEffect| {
+        let was_lost = |master: &NodeNumber| {
+            let name = self.facts.names.node(*master);
             self.measures.outages.iter().any(|outage| {
-                let is_lost = outage.failed_over || outage.deserved_failover;
-                is_lost && outage.from_ms <= effect.from_ms + effect.lasted_ms
+                (outage.failed_over || outage.deserved_failover)
+                    && (outage.shard == name || outage.successor.as_deref() == Some(name))
             })
         };
-        let all = self.facts.asides.iter().zip(&self.measures.side_effects);
-        all.filter_map(move |(aside, effect)| {
-            let is_about_replica = matches!(
-                aside.trouble,
-                Trouble::Unprotected { .. } | Trouble::ReplicaDetached { .. }
-            );
-            let is_news =
-                aside.stranded().is_none() && !(is_about_replica && follows_outage(effect));
-            is_news.then_some(aside)
+        self.facts.asides.iter().filter(move |aside| {
+            if let Trouble::Unprotected { masters } = &aside.trouble {
+                !masters.iter().all(was_lost)
+            } else if let Trouble::ReplicaDetached { master, .. } = &aside.trouble {
+                !was_lost(master)
+            } else {
+                aside.stranded().is_none()
+            }
         })
     }
 
