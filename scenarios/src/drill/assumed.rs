@@ -34,7 +34,7 @@ pub(crate) fn decisive(trace: &Trace, result: &Measures) -> Vec<String> {
         && !trace.records.iter().any(is_erased)
     {
         sentences.push(
-            "The drill does not say what the nodes save, so redrill assumed no AOF and no save points. Set `appendonly` \
+            "The drill does not say what the nodes save, so they had no AOF and no save points. Set `appendonly` \
              and `save` as in your redis.conf."
                 .to_owned(),
         );

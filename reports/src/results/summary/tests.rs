@@ -196,6 +196,8 @@ fn without_a_failure_the_worst_seed_has_the_longest_outage() {
     let mut runs = valid(runs(&scenario, &[4, 5, 6], |_| ()));
     let longest = runs[1].measures.as_mut().unwrap();
     longest.outages[0].lasted_ms *= 2.0;
+    // They have the real length.
+    longest.forget_stories();
     let summary = summary(&scenario, runs);
     assert_eq!(
         (summary.failed_seeds(), summary.worst_seed()),
