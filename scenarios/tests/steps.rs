@@ -2,8 +2,9 @@
 
 use redrill::Drill;
 use redrill::reports::summary::{DrillOutcome, RunSummary};
-use redrill::sim::trace::Trace;
+use redrill::sim::trace::{Event, Trace};
 use redrill::sim::{WorldKind, run};
+use redrill_node::Fact;
 
 const RESHARD: &str = "{ at = '1s', move-slots = { slots = '0-9', from = 'm1', to = 'm2' } }";
 
@@ -103,6 +104,24 @@ fn an_operator_waits_until_a_large_shard_is_saved() {
         &["{ at = '1s', run = 'SAVE', on = 'r1' }"],
     );
     assert_eq!(saved.outcome(), DrillOutcome::Pass, "{:?}", saved.unknowns);
+}
+
+#[test]
+fn a_spare_has_no_data_to_delete_before_its_first_sync() {
+    let deletes = |settings: &str, steps: &[&str]| {
+        let settings = format!("duration = '20s'\ndata.size = '1GB'\n{settings}");
+        let trace = log(&drill(&settings, steps), WorldKind::Event);
+        let has = |wanted: fn(&Fact) -> bool| {
+            let mut events = trace.records.iter().map(|record| &record.event);
+            events.any(|event| matches!(event, Event::Node { fact, .. } if wanted(fact)))
+        };
+        assert!(has(|fact| matches!(fact, Fact::LoadingDone { .. })));
+        has(|fact| matches!(fact, Fact::DeletingOldData { .. }))
+    };
+    let meet = "{ at = '1s', run = 'CLUSTER MEET {address:m1}', on = 's1' }";
+    let join = "{ at = '3s', run = 'CLUSTER REPLICATE {id:m1}', on = 's1' }";
+    assert!(!deletes("cluster.spares = 1", &[meet, join]));
+    assert!(deletes("", &["{ at = '1s', resync = 'r1' }"]));
 }
 
 #[test]
