@@ -148,26 +148,28 @@ impl Change {
         owners: impl Iterator<Item = (&'a str, &'a [SlotRange])>,
     ) {
         let open: SlotSet = open.iter().collect();
-        for (source, owned) in owners {
-            let owned = owned.iter().flat_map(|it| it.first..=it.last);
-            let moving = Vec::from_iter(owned.filter(|it| open.contains(*it)));
-            if moving.is_empty() {
-                continue;
-            }
-            let slots = SlotSet::from_iter(moving).ranges();
-            if is_down {
+        let sources = owners.filter_map(|(source, owned)| {
+            let owned = owned.iter().flat_map(|range| range.first..=range.last);
+            let moving: SlotSet = owned.filter(|slot| open.contains(*slot)).collect();
+            (!moving.is_empty()).then_some((source, moving))
+        });
+        let sources = Vec::from_iter(sources);
+        if is_down && !sources.is_empty() {
+            for (source, moving) in &sources {
                 let tell = |slot| {
                     Act::Send(words_with(
                         &format!("CLUSTER SETSLOT {slot} NODE"),
-                        Word::Id(source.to_owned()),
+                        Word::Id((*source).to_owned()),
                     ))
                 };
-                self.on(
-                    target,
-                    slots.iter().flat_map(|it| it.first..=it.last).map(tell),
-                );
+                self.on(target, moving.iter().map(tell));
             }
-            let from = source.to_owned();
+            // No key moves while either side answers CLUSTERDOWN.
+            let sides = sources.iter().map(|(source, _)| *source).chain([target]);
+            self.on_each(sides, [Act::until_serving()]);
+        }
+        for (source, moving) in sources {
+            let (slots, from) = (moving.ranges(), source.to_owned());
             self.on(target, [Act::Import { slots, from }]);
         }
     }
