@@ -47,6 +47,10 @@ pub(crate) enum Step {
 }
 
 impl Step {
+    fn holds(&self) -> bool {
+        matches!(self, Self::ByHand(text) if text.starts_with("Keep ") || text.starts_with("Kill "))
+    }
+
     pub(crate) fn stops_stranger(&self) -> bool {
         matches!(self, Self::ByHand(text) if text.starts_with("Stop the node at the old address"))
     }
@@ -84,6 +88,13 @@ fn steps(shown: &[Diagnostic], scripts: &[String]) -> Vec<Step> {
         })
     });
     each.collect()
+}
+
+/// If the cluster is up, the operator takes no step but these.
+fn saves_of_troubles(diagnosis: &Diagnosis) -> impl Iterator<Item = Step> {
+    let mut all = steps(&diagnosis.troubles, &[]);
+    all.retain(|step| matches!(step, Step::ByHand(text) if text.starts_with("Copy the files")));
+    all.into_iter()
 }
 
 fn is_undecided(copies: &[&CopyRow]) -> bool {
@@ -139,7 +150,10 @@ impl Answer {
         let copies: Vec<&CopyRow> = shown.iter().flat_map(|found| &found.copies).collect();
         let in_files = copies.iter().filter(|copy| copy.place == "files");
         let to_start = in_files.clone().filter(|copy| copy.is_kept);
-        let steps = steps(&shown, &scripts);
+        let mut steps = steps(&shown, &scripts);
+        if shown.is_empty() {
+            steps.extend(saves_of_troubles(&examined.diagnosis));
+        }
         let screen = Screen::new(diagnostics::Answer::new(shown.clone(), "", ""));
         let Examined {
             drill,
@@ -148,7 +162,7 @@ impl Answer {
             ..
         } = examined;
         let looks_again = shown.is_empty() && sends_to_nodes(&diagnosis)
-            || matches!(&steps[..], [Step::ByHand(text), ..] if text == "Let redrill ask all nodes.");
+            || matches!(steps.iter().find(|step| !step.holds()), Some(Step::ByHand(text)) if text == "Let redrill ask all nodes.");
         let keys: Table = drill.text.parse().unwrap();
         let nodes = keys["cluster"]["node"].as_array().unwrap().iter();
         let placeholders = nodes.clone().filter(|node| node.get("id").is_none());

@@ -7,8 +7,7 @@ use redrill_sim::judge::cluster_state::Unfit;
 
 use super::inquiry::ask_with;
 use crate::advice::change::Work;
-use crate::advice::rules::restore::{Appendonly, Fate, Heir, Restore, Restores};
-use crate::diagnosis::rules::node_down;
+use crate::advice::rules::restore::{Appendonly, Fate, Heir, Outdated, Restore, Restores};
 use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Holder, Place, Shard, ShardCopy};
@@ -127,18 +126,17 @@ impl<'a> Chosen<'a> {
     pub(super) fn restores(&self, layout: &Layout) -> Option<Restores> {
         let shards = self.shards.iter();
         let shards = shards.map(|(shard, kept)| self.restore(layout, shard, kept));
-        let copies = self.shards.iter().flat_map(|(shard, _)| &shard.copies);
-        let compared = self.imported.names(copies.map(|copy| copy.node));
-        let mut outdated = node_down::outdated(self.imported);
-        outdated.retain(|name| !compared.contains(name));
+        let outdated = self.imported.outdated_elsewhere().filter_map(|node| {
+            Some(Outdated {
+                node: self.in_layout(layout, node)?,
+                is_loading: self.imported.loads_its_files(node),
+            })
+        });
         Some(Restores {
             shards: shards.collect::<Option<_>>()?,
             lacks_votes: self.are_masters_apart(),
             has_gaps: !self.imported.unowned_slots().is_empty(),
-            outdated: outdated
-                .into_iter()
-                .filter_map(|name| layout.find(name))
-                .collect(),
+            outdated: outdated.collect(),
         })
     }
 

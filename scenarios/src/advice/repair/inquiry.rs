@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use indexmap::IndexSet;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
@@ -77,6 +78,7 @@ impl Open {
                 .extend(may_be_frozen(imported, shard).then_some(shard.master));
             open.add_choice(imported, shard, choice);
         }
+        open.not_to_start.extend(imported.outdated_elsewhere());
         open.files.extend(imported.may_have_last_copy());
         // These are not worth another round by themselves, because their files are saved before their start.
         if !open.files.is_empty() {
@@ -140,11 +142,10 @@ impl Open {
     }
 
     fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
-        let held = imported.names(self.not_to_start.iter().copied());
-        let kinds: &[Kind] = if self.missing(imported) == Some(Missing::Answers) {
-            &[Kind::Hold, Kind::SaveFiles]
+        let held = if self.missing(imported) == Some(Missing::Answers) {
+            hold_and_save(imported, &self.not_to_start)
         } else {
-            &[Kind::Hold]
+            hold(imported, &self.not_to_start)
         };
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
@@ -154,9 +155,7 @@ impl Open {
             )
         });
         let kill = kill.into_iter().map(NextStep::new);
-        kill.chain(stop_of_wiped(imported))
-            .chain(Chore::steps(kinds, &held, imported))
-            .collect()
+        kill.chain(stop_of_wiped(imported)).chain(held).collect()
     }
 
     /// What the running nodes say often makes a look at files needless.
@@ -191,6 +190,25 @@ impl Open {
             )),
         }
     }
+}
+
+/// Keeps these nodes out of the cluster until the next answer.
+pub(super) fn hold(imported: &Imported<'_>, nodes: &[usize]) -> Vec<NextStep> {
+    let (loading, stopped): (Vec<usize>, Vec<usize>) = nodes
+        .iter()
+        .partition(|node| imported.loads_its_files(**node));
+    let kill = Chore::of(Kind::Kill, imported.names(loading));
+    let hold = Chore::of(Kind::Hold, imported.names(stopped));
+    let chores = kill.into_iter().chain(hold);
+    chores.map(|chore| chore.step(imported)).collect()
+}
+
+/// For an answer after which the cluster may come up by itself.
+fn hold_and_save(imported: &Imported<'_>, nodes: &[usize]) -> Vec<NextStep> {
+    let save = Chore::of(Kind::SaveFiles, imported.names(nodes.iter().copied()));
+    let mut steps = hold(imported, nodes);
+    steps.extend(save.map(|save| save.step(imported)));
+    steps
 }
 
 /// A running replica tries the address of its master every second, so this cannot wait for the next answer.
@@ -351,9 +369,10 @@ impl Inquiry {
         let stopped = others
             .flat_map(|shard| &shard.copies)
             .filter(|copy| imported.may_start(copy));
-        let names = imported.names(stopped.map(|copy| copy.node));
+        let nodes = stopped.map(|copy| copy.node).chain(imported.outdated());
+        let nodes = Vec::from_iter(nodes.collect::<IndexSet<usize>>());
         Self {
-            first: Chore::steps(&[Kind::Hold, Kind::SaveFiles], &names, imported),
+            first: hold_and_save(imported, &nodes),
             ..Self::default()
         }
     }

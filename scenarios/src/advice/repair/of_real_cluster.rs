@@ -5,7 +5,7 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::as_it_is::{self, AsItIs, Remedy};
 use super::chosen::Chosen;
-use super::inquiry::Inquiry;
+use super::inquiry::{self, Inquiry};
 use super::of_run::{MOST_NODES, WORKED};
 use super::script_steps::Repair;
 use super::{cold_start, moved, of_lone_nodes};
@@ -65,7 +65,7 @@ struct Way {
     failure: Option<NextStep>,
     /// What to do if it does not fit.
     otherwise: Vec<NextStep>,
-    /// Whether its own steps save the nodes of [`node_down::outdated`].
+    /// Whether its own steps save the nodes of [`Imported::outdated`].
     saves_outdated: bool,
 }
 
@@ -191,10 +191,14 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
     if way.remedies.is_empty() && way.failure.is_none() && !repairs_slots {
         return match (without_script(imported), ask_all) {
             (Some(steps), ask_all) => steps.into_iter().chain(ask_all).collect(),
-            (None, Some(ask_all)) => vec![NextStep {
-                when: None,
-                ..ask_all
-            }],
+            (None, Some(ask_all)) => {
+                let mut steps = inquiry::hold(imported, &Vec::from_iter(imported.outdated()));
+                steps.push(NextStep {
+                    when: None,
+                    ..ask_all
+                });
+                steps
+            }
             (None, None) => without_way(
                 imported,
                 NextStep::new("redrill has found no commands that repair this"),
@@ -237,24 +241,24 @@ fn without_way(imported: &Imported<'_>, why: NextStep) -> Vec<NextStep> {
         .iter()
         .flat_map(|shard| &shard.copies);
     let stopped = copies.filter(|copy| copy.can_serve() && imported.may_start(copy));
-    let names = imported.names(stopped.map(|copy| copy.node));
-    let names: IndexSet<&str> = names
-        .into_iter()
-        .chain(node_down::outdated(imported))
-        .collect();
+    let nodes = stopped.map(|copy| copy.node).chain(imported.outdated());
+    let names = imported.names(nodes.collect::<IndexSet<usize>>());
     let save = Chore::of(Kind::SaveFiles, names).map(|save| save.step(imported));
     save.into_iter().chain([why]).collect()
 }
 
 fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
-    let words = master_hangs::way_out(imported)
-        .or_else(|| unowned_slots::obstacle(imported))
-        .or_else(|| min_replicas::way_out(&imported.state));
+    if let Some(words) = master_hangs::way_out(imported) {
+        // Its inquiry has the saves.
+        return Some(vec![NextStep::new(words)]);
+    }
+    let words =
+        unowned_slots::obstacle(imported).or_else(|| min_replicas::way_out(&imported.state));
     if let Some(step) = words
         .map(NextStep::new)
         .or_else(|| open_slots::way_out(imported))
     {
-        return Some(vec![step]);
+        return Some(without_way(imported, step));
     }
     if imported.nodes.len() > MOST_NODES {
         let why = sentence!("redrill tries no repairs for more than {MOST_NODES} nodes");

@@ -6,7 +6,7 @@ use super::inquiry::{Inquiry, ask_with};
 use super::of_real_cluster::Tried;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{node_down, older_than_replica};
+use crate::diagnosis::rules::older_than_replica;
 use crate::import::facts::imported::Imported;
 
 /// A diagnostic, and its steps.
@@ -37,7 +37,7 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
 fn keep_masters(imported: &Imported<'_>) -> Vec<NextStep> {
     let replicas = older_than_replica::at_risk(imported);
     let kinds = [Kind::Hold, Kind::SaveFiles, Kind::Release];
-    let mut stopped = node_down::outdated(imported);
+    let mut stopped = imported.names(imported.outdated());
     stopped.retain(|node| !replicas.contains(node));
     stopped.extend(&replicas);
     let mut steps = Chore::steps(&kinds, &stopped, imported);

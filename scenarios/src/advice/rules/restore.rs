@@ -24,8 +24,14 @@ pub(crate) struct Restores {
     pub(crate) lacks_votes: bool,
     /// Some slots have no owner, so the cluster may stay down when all shards have a master.
     pub(crate) has_gaps: bool,
-    /// The stopped nodes of other shards that have missed a failover. The host of an heir may start them too.
-    pub(crate) outdated: Vec<usize>,
+    pub(crate) outdated: Vec<Outdated>,
+}
+
+/// A node of another shard that has missed a failover. The host of an heir may start it too.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Outdated {
+    pub(crate) node: usize,
+    pub(crate) is_loading: bool,
 }
 
 /// What happens to one shard. Nodes are those of the layout.
@@ -296,11 +302,13 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
     }
-    let outdated = layout.names(&all.outdated);
-    change
-        .stakes
-        .files
-        .extend(outdated.into_iter().map(str::to_owned));
+    for Outdated { node, is_loading } in &all.outdated {
+        let name = layout.name(*node).to_owned();
+        if *is_loading {
+            change.stakes.to_kill.insert(name.clone());
+        }
+        change.stakes.files.insert(name);
+    }
     change.remarks.extend(lasting_bars(layout, restores));
     change.title_after_starts = is_by_hand.then(|| change.title.clone());
     let mut titles = first_titles(layout, restores);

@@ -3,7 +3,6 @@
 //! A node does not run. If it is the only replica of a master, that shard has no failover. A replica that starts overwrites
 //! its files with the data of its master, so the script first checks that the master has keys.
 
-use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Obstacle;
 
@@ -89,22 +88,7 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     save_outdated(imported).into_iter().chain([step]).collect()
 }
 
-/// The stopped nodes whose shard has had a failover without them. The replica that won may have been far behind.
-pub(crate) fn outdated<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
-    let is_replaced = |id| imported.find(id).is_some_and(|master| !master.owns_slots());
-    let names = imported.names_if(|named| {
-        // A look moves such a node to its present shard, so we ask the lists.
-        let views = imported.known.views.iter();
-        let mut masters = views.filter_map(|view| view.line(named.node.id)?.replica_of);
-        let was_master = named.lacks_shard || named.has(NodeFlags::MASTER) && !named.owns_slots();
-        let may_start =
-            named.is_lost && !named.is_added && !imported.known.told.is_gone(named.node.id);
-        may_start && (was_master || masters.any(is_replaced))
-    });
-    names.unwrap_or_default()
-}
-
 pub(crate) fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
-    let names = outdated(imported);
+    let names = imported.names(imported.outdated());
     (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))).command(COPY))
 }

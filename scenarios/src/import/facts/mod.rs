@@ -15,6 +15,7 @@ pub(crate) mod lone_shards;
 pub(crate) mod lost_nodes;
 pub(crate) mod names;
 mod orphans;
+mod outdated;
 pub(crate) mod paste;
 pub(crate) mod pods;
 pub(crate) mod products;
