@@ -672,7 +672,7 @@ fn check_shows_what_the_cluster_survives() {
             table.lines().all(|line| line.chars().count() <= 80),
             "{table}"
         );
-        table.lines().map(|line| one_line(line)).collect()
+        table.lines().map(one_line).collect()
     };
     let found = rows(&[]);
     for row in [
