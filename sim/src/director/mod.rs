@@ -485,18 +485,13 @@ impl Director<'_> {
         }
     }
 
-    /// The nodes of each shard get their cold data after the cluster has formed. Its first resyncs would take a long
+    /// All nodes but the spares get their cold data after the cluster has formed. Its first resyncs would take a long
     /// time with it.
     fn add_cold_data(&mut self, world: &mut dyn World) {
         let size = self.scenario.cold_bytes;
         if size > 0 {
             let nodes = &self.scenario.cluster.nodes;
-            let has_shard = |node: &NodeNumber| {
-                let spec = &nodes[usize::from(*node)];
-                let master = spec.replica_of.map_or(spec, |master| &nodes[master]);
-                !master.slots.is_empty()
-            };
-            for node in (0..self.hosts.nodes).filter(has_shard) {
+            for (node, _) in (0..).zip(nodes).filter(|(_, spec)| !spec.is_spare) {
                 let command = Command::new(format!("DEBUG COLD-DATA {size}"));
                 self.send_command(node, command, Sender::Nobody, world);
             }
