@@ -3,11 +3,11 @@
 pub(crate) mod act;
 pub(crate) mod chore;
 pub(crate) mod durations;
+pub(crate) mod open_slots;
 pub(crate) mod pod_act;
 pub(crate) mod stakes;
 pub(crate) mod step;
 
-use redrill_node::{SlotRange, SlotSet};
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::drill::written::NewStep;
@@ -56,15 +56,6 @@ pub(crate) fn first_step(any_running: &str) -> NewStep {
 }
 
 impl Change {
-    /// [`Self::import`] adds its steps.
-    pub(crate) fn finishing_migration() -> Self {
-        let mut change = Self::new("Finish the migration of the open slots");
-        change
-            .cautions
-            .push("Make sure first that no resharding runs.".into());
-        change
-    }
-
     pub(crate) fn new(title: impl Into<Sentence>) -> Self {
         Self {
             title: title.into(),
@@ -137,40 +128,5 @@ impl Change {
         let mut steps = step::in_drill(&self.all_steps());
         steps.push(NewStep::new("wait", "settled").set("then", "0s"));
         (first_step(any_running), steps)
-    }
-
-    /// Ends the migration of the `open` slots of a target, from each of the `owners` that has some. A target that `is_down`
-    /// knows no owner of a slot and would refuse the keys, so it is told the owner first.
-    pub(crate) fn import<'a>(
-        &mut self,
-        (target, is_down): (&str, bool),
-        open: &[SlotRange],
-        owners: impl Iterator<Item = (&'a str, &'a [SlotRange])>,
-    ) {
-        let open: SlotSet = open.iter().collect();
-        let sources = owners.filter_map(|(source, owned)| {
-            let owned = owned.iter().flat_map(|range| range.first..=range.last);
-            let moving: SlotSet = owned.filter(|slot| open.contains(*slot)).collect();
-            (!moving.is_empty()).then_some((source, moving))
-        });
-        let sources = Vec::from_iter(sources);
-        if is_down && !sources.is_empty() {
-            for (source, moving) in &sources {
-                let tell = |slot| {
-                    Act::Send(words_with(
-                        &format!("CLUSTER SETSLOT {slot} NODE"),
-                        Word::Id((*source).to_owned()),
-                    ))
-                };
-                self.on(target, moving.iter().map(tell));
-            }
-            // No key moves while either side answers CLUSTERDOWN.
-            let sides = sources.iter().map(|(source, _)| *source).chain([target]);
-            self.on_each(sides, [Act::until_serving()]);
-        }
-        for (source, moving) in sources {
-            let (slots, from) = (moving.ranges(), source.to_owned());
-            self.on(target, [Act::Import { slots, from }]);
-        }
     }
 }

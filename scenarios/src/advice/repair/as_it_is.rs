@@ -8,6 +8,7 @@ use redrill_sim::dead_ends::unwritable;
 
 use super::of_run::Patient;
 use crate::advice::change::durations::gossip_s;
+use crate::advice::change::open_slots::{self, Import};
 use crate::advice::change::{Act, Change, Work};
 use crate::advice::rules::restore::{self, Restores};
 use crate::advice::rules::returns::start_and_meet;
@@ -248,17 +249,22 @@ pub(crate) fn reconnect(layout: &Layout) -> Option<Change> {
 }
 
 pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
-    let mut change = Change::finishing_migration();
-    change.cautions.insert(
-        0,
-        "redis-cli --cluster fix may move the keys back to their old master instead.".into(),
-    );
+    let mut imports = Vec::new();
     let troubles = layout.troubles.iter().enumerate();
     for (target, trouble) in troubles.filter(|it| !it.1.importing.is_empty()) {
         let nodes = layout.scenario.cluster.nodes.iter();
         let owners = nodes.map(|it| (it.name.as_str(), &it.slots[..]));
-        change.import((layout.name(target), false), &trouble.importing, owners);
+        imports.extend(Import::all(
+            (layout.name(target), false),
+            &trouble.importing,
+            owners,
+        ));
     }
+    let mut change = open_slots::finish(&imports)?;
+    change.cautions.insert(
+        0,
+        "redis-cli --cluster fix may move the keys back to their old master instead.".into(),
+    );
     // Until a replica has heard of the new owner, it claims the slot for its master, and gets no votes for a failover.
     let (last, seconds) = (
         change.tasks.last()?.nodes[0].clone(),

@@ -15,6 +15,7 @@ use super::promotions::{Failover, keys_are_on};
 use super::restore::{Fate, Restores};
 use crate::advice::change::act::{Kept, Setting};
 use crate::advice::change::chore::{Chore, Kind};
+use crate::advice::change::open_slots::{self, Import};
 use crate::advice::change::pod_act::PodAct;
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Act, Change, meet};
@@ -178,13 +179,17 @@ impl Situation<'_> {
     }
 
     fn close_slots(&self) -> Option<Change> {
-        let mut change = Change::finishing_migration();
+        let mut imports = Vec::new();
         for (target, node) in self.masters().filter(|it| !it.1.importing.is_empty()) {
             let others = self.masters().filter(|it| it.0 != target);
             let owners = others.map(|(source, it)| (self.name(source), &it.slots[..]));
-            change.import((self.name(target), !node.state_ok), &node.importing, owners);
+            imports.extend(Import::all(
+                (self.name(target), !node.state_ok),
+                &node.importing,
+                owners,
+            ));
         }
-        (!change.tasks.is_empty()).then_some(change)
+        open_slots::finish(&imports)
     }
 
     /// Moves nodes outside the cluster, and spare replicas, to shards with too few replicas.

@@ -5,6 +5,7 @@ use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::advice::change::act::Act;
 use crate::advice::change::durations::gossip_s;
+use crate::advice::change::open_slots::{self, Import};
 use crate::advice::change::step::Fact;
 use crate::advice::change::{Change, meet};
 use crate::import::facts::disagreements::Mistake;
@@ -99,21 +100,23 @@ fn spare_replicas(imported: &Imported<'_>) -> Vec<usize> {
 
 /// A master that imports a slot does not learn that the slot has a new owner.
 pub(crate) fn end_of_imports(imported: &Imported<'_>) -> Option<Change> {
-    let mut change = Change::finishing_migration();
-    let found = &imported.disagreements;
-    for found in found.iter().filter(|found| found.mistake == Mistake::Slots) {
-        let slots = found.slots.ranges();
-        for target in found
-            .observers
-            .iter()
-            .map(|observer| &imported.nodes[*observer])
-        {
+    let found = imported.disagreements.iter();
+    let found = found.filter(|found| found.mistake == Mistake::Slots);
+    let disputed = Vec::from_iter(found.map(|found| (found, found.slots.ranges())));
+    let mut imports = Vec::new();
+    for (found, slots) in &disputed {
+        for observer in &found.observers {
+            let target = &imported.nodes[*observer];
             let owners = found
                 .subjects
                 .iter()
                 .map(|owner| (imported.nodes[*owner].name.as_str(), &slots[..]));
-            change.import((&target.name, true), &target.importing.ranges(), owners);
+            imports.extend(Import::all(
+                (&target.name, true),
+                &target.importing.ranges(),
+                owners,
+            ));
         }
     }
-    (!change.tasks.is_empty()).then_some(change)
+    open_slots::finish(&imports)
 }
