@@ -47,7 +47,7 @@ pub(crate) enum Step {
 }
 
 impl Step {
-    fn holds(&self) -> bool {
+    pub(crate) fn holds(&self) -> bool {
         matches!(self, Self::ByHand(text) if text.starts_with("Keep ") || text.starts_with("Kill "))
     }
 

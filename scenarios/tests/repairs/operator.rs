@@ -171,6 +171,11 @@ impl<'a, 'c> Operator<'a, 'c> {
     /// Returns whether the answer needs more evidence than it had.
     fn gathers_evidence(&mut self, answer: &Answer) -> bool {
         if answer.looks_again && self.looks_again < MOST_LOOKS_AGAIN {
+            for step in answer.steps.iter().filter(|step| step.holds()) {
+                if let Step::ByHand(text) = step {
+                    self.hands.obey(self.cluster, answer, text);
+                }
+            }
             // After the first time, the nodes get the time to notice a failure.
             self.cluster
                 .sleep(self.looks_again as u64 * 2 * self.cluster.timeout_ms());

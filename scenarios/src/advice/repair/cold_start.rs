@@ -34,6 +34,7 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
         .filter(|node| !is_heir(*node))
         .collect();
     held.sort_unstable();
+    held.dedup();
     let shards = chosen.shards.iter();
     let stopped_heirs = shards.filter_map(|(shard, kept)| {
         Some((*shard, kept.copy.as_ref().filter(|copy| !copy.runs())?))

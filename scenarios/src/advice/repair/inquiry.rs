@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use indexmap::IndexSet;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
 use super::chosen::{self, Chosen};
+use super::guard;
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::phrases::some_of;
@@ -26,7 +26,7 @@ pub struct Inquiry {
     /// Whether the running nodes are to be asked first.
     pub asks_nodes: bool,
     /// What must not happen meanwhile.
-    first: Vec<NextStep>,
+    pub(super) first: Vec<NextStep>,
     /// The first of these is the look, if there is one.
     steps: Vec<NextStep>,
     /// For a node that may be in no list.
@@ -78,7 +78,7 @@ impl Open {
                 .extend(may_be_frozen(imported, shard).then_some(shard.master));
             open.add_choice(imported, shard, choice);
         }
-        open.not_to_start.extend(imported.outdated_elsewhere());
+        open.not_to_start.extend(guard::outdated(imported));
         open.files.extend(imported.may_have_last_copy());
         // These are not worth another round by themselves, because their files are saved before their start.
         if !open.files.is_empty() {
@@ -142,11 +142,10 @@ impl Open {
     }
 
     fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
-        let held = if self.missing(imported) == Some(Missing::Answers) {
-            hold_and_save(imported, &self.not_to_start)
-        } else {
-            hold(imported, &self.not_to_start)
-        };
+        let mut held = guard::hold(imported, &self.not_to_start);
+        if self.missing(imported) == Some(Missing::Answers) {
+            held.extend(guard::save(imported, &self.not_to_start));
+        }
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
             sentence!(
@@ -190,25 +189,6 @@ impl Open {
             )),
         }
     }
-}
-
-/// Keeps these nodes out of the cluster until the next answer.
-pub(super) fn hold(imported: &Imported<'_>, nodes: &[usize]) -> Vec<NextStep> {
-    let (loading, stopped): (Vec<usize>, Vec<usize>) = nodes
-        .iter()
-        .partition(|node| imported.loads_its_files(**node));
-    let kill = Chore::of(Kind::Kill, imported.names(loading));
-    let hold = Chore::of(Kind::Hold, imported.names(stopped));
-    let chores = kill.into_iter().chain(hold);
-    chores.map(|chore| chore.step(imported)).collect()
-}
-
-/// For an answer after which the cluster may come up by itself.
-fn hold_and_save(imported: &Imported<'_>, nodes: &[usize]) -> Vec<NextStep> {
-    let save = Chore::of(Kind::SaveFiles, imported.names(nodes.iter().copied()));
-    let mut steps = hold(imported, nodes);
-    steps.extend(save.map(|save| save.step(imported)));
-    steps
 }
 
 /// A running replica tries the address of its master every second, so this cannot wait for the next answer.
@@ -369,10 +349,10 @@ impl Inquiry {
         let stopped = others
             .flat_map(|shard| &shard.copies)
             .filter(|copy| imported.may_start(copy));
-        let nodes = stopped.map(|copy| copy.node).chain(imported.outdated());
-        let nodes = Vec::from_iter(nodes.collect::<IndexSet<usize>>());
+        let mut nodes = Vec::from_iter(stopped.map(|copy| copy.node));
+        nodes.extend(guard::outdated(imported));
         Self {
-            first: hold_and_save(imported, &nodes),
+            first: [guard::hold(imported, &nodes), guard::save(imported, &nodes)].concat(),
             ..Self::default()
         }
     }

@@ -8,10 +8,13 @@ use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::read::node_line;
 use crate::layout::Layout;
 
-/// `None` unless the evidence points to new addresses.
-pub(super) fn meet_all(imported: &Imported<'_>, layout: &Layout) -> Option<Remedy> {
+/// With the nodes that it looks for. `None` unless the evidence points to new addresses.
+pub(super) fn meet_all<'a>(
+    imported: &Imported<'_>,
+    layout: &'a Layout,
+) -> Option<(Remedy, Vec<&'a str>)> {
     let moved = isolated(imported, layout).or_else(|| silent(imported, layout))?;
-    meet_at_new_addresses(layout, &moved)
+    Some((meet_at_new_addresses(layout, &moved)?, layout.names(&moved)))
 }
 
 /// If each list shows all other nodes as failing, their addresses may be old. They are not if we have found the nodes there.

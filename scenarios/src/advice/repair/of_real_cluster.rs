@@ -1,11 +1,11 @@
 //! Finds the one way out for a cluster that is down now, and tries it.
 
-use indexmap::IndexSet;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::as_it_is::{self, AsItIs, Remedy};
 use super::chosen::Chosen;
-use super::inquiry::{self, Inquiry};
+use super::guard::{self, Guard};
+use super::inquiry::Inquiry;
 use super::of_run::{MOST_NODES, WORKED};
 use super::script_steps::Repair;
 use super::{cold_start, moved, of_lone_nodes};
@@ -14,7 +14,7 @@ use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::{returns, unowned_slots};
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, node_down, open_slots};
+use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slots};
 use crate::drill::written::NewDrill;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::layout::Layout;
@@ -35,6 +35,8 @@ pub(crate) struct Tried {
     pub(super) steps: Option<String>,
     /// The cluster, while the choice of a copy is open.
     pub(super) undecided: Option<Layout>,
+    /// [`tried`] turns it into steps.
+    pub(super) guard: Guard,
 }
 
 impl Tried {
@@ -69,6 +71,18 @@ struct Way {
     saves_outdated: bool,
 }
 
+impl Way {
+    fn guard(&self, imported: &Imported<'_>) -> Guard {
+        if self.failure.is_some() {
+            Guard::SaveFirst
+        } else if self.saves_outdated {
+            Guard::OwnSteps
+        } else {
+            Guard::SaveAfterScripts(guard::outdated(imported))
+        }
+    }
+}
+
 /// Its run has the keys where we assume them, so we quote no loss from it.
 fn repair(remedy: &Remedy) -> Repair {
     let shell = remedy.application.layout.shell();
@@ -91,10 +105,11 @@ pub(crate) fn tried(
             ..Tried::of_state_file(imported)
         };
     }
-    let inquiry = if master_hangs::way_out(imported).is_none() {
-        Inquiry::of(imported)
-    } else {
+    let has_hanging_master = master_hangs::way_out(imported).is_some();
+    let inquiry = if has_hanging_master {
         Inquiry::beside_hanging_master(imported)
+    } else {
+        Inquiry::of(imported)
     };
     let mut tried = match of_lone_nodes::repair(imported, diagnosis, drill) {
         None => of_listed_nodes(imported, diagnosis, drill, inquiry, progress),
@@ -102,6 +117,7 @@ pub(crate) fn tried(
             inquiry,
             repairs: vec![repair],
             further: vec![NextStep::new(LONE_ARE_LEFT)],
+            guard: Guard::SaveAfterScripts(imported.outdated_elsewhere().collect()),
             ..Tried::default()
         },
         Some(Err(reasons)) => Tried {
@@ -110,6 +126,12 @@ pub(crate) fn tried(
             ..Tried::default()
         },
     };
+    // Otherwise the inquiry holds the nodes.
+    if tried.inquiry.is_empty() && !has_hanging_master {
+        let [first, later] = tried.guard.steps(imported);
+        tried.inquiry.first.splice(..0, first);
+        tried.further.splice(..0, later);
+    }
     tried.further.extend(tried.inquiry.of_unlisted.clone());
     tried
         .further
@@ -127,7 +149,9 @@ fn of_listed_nodes(
     let layout = layout(imported, diagnosis, drill);
     let layout = layout.as_ref();
     progress("the cluster as it is");
-    if let Some(remedy) = layout.and_then(|layout| moved::meet_all(imported, layout)) {
+    if let Some((remedy, moved)) = layout.and_then(|layout| moved::meet_all(imported, layout)) {
+        let mut stopped = guard::outdated(imported);
+        stopped.retain(|node| !moved.contains(&imported.any_name(*node)));
         // Only the IP addresses have changed.
         let mut shell = remedy.application.layout.shell();
         shell.lack_port = layout
@@ -141,6 +165,7 @@ fn of_listed_nodes(
                 WORKED,
             )],
             further: Vec::from_iter(moved::if_not(imported)),
+            guard: Guard::SaveAfterScripts(stopped),
             ..Tried::default()
         };
     }
@@ -161,6 +186,7 @@ fn of_listed_nodes(
         return Tried {
             inquiry,
             further: steps.concat(),
+            guard: Guard::OwnSteps,
             ..Tried::default()
         };
     }
@@ -171,40 +197,58 @@ fn of_listed_nodes(
     let of_slots = after.or(layout).map(|after| of_slots(imported, after));
     // These come first, because a node that starts waits for all slots to have an owner.
     let mut repairs = of_slots.unwrap_or_default();
-    let further = further_steps(imported, &way, !repairs.is_empty());
+    let repairs_slots = !repairs.is_empty();
     repairs.extend(way.remedies.iter().map(repair));
+    let (further, guard) = if repairs.is_empty() && way.failure.is_none() {
+        by_hand(imported)
+    } else {
+        (
+            further_steps(imported, &way, repairs_slots),
+            way.guard(imported),
+        )
+    };
     Tried {
         inquiry,
         repairs,
         further,
         steps: steps(imported, &way.remedies),
         undecided: None,
+        guard,
+    }
+}
+
+/// `None` if we have asked them.
+fn ask_all(imported: &Imported<'_>) -> Option<NextStep> {
+    let known = imported.known;
+    known
+        .asked
+        .is_none()
+        .then(|| known.ask_all("Let redrill ask all nodes"))
+}
+
+fn if_unsure(step: NextStep) -> NextStep {
+    NextStep {
+        when: Some("you are unsure, or it stays down".into()),
+        ..step
+    }
+}
+
+/// The answer if no script was found.
+fn by_hand(imported: &Imported<'_>) -> (Vec<NextStep>, Guard) {
+    match (without_script(imported), ask_all(imported)) {
+        (Some(mut steps), ask_all) => {
+            steps.extend(ask_all.map(if_unsure));
+            (steps, Guard::SaveFirst)
+        }
+        (None, Some(ask_all)) => (vec![ask_all], Guard::Hold),
+        (None, None) => {
+            let step = NextStep::new("redrill has found no commands that repair this");
+            (vec![step], Guard::SaveFirst)
+        }
     }
 }
 
 fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec<NextStep> {
-    let known = imported.known;
-    let ask_all = known.asked.is_none().then(|| NextStep {
-        when: Some("you are unsure, or it stays down".into()),
-        ..known.ask_all("Let redrill ask all nodes")
-    });
-    if way.remedies.is_empty() && way.failure.is_none() && !repairs_slots {
-        return match (without_script(imported), ask_all) {
-            (Some(steps), ask_all) => steps.into_iter().chain(ask_all).collect(),
-            (None, Some(ask_all)) => {
-                let mut steps = inquiry::hold(imported, &Vec::from_iter(imported.outdated()));
-                steps.push(NextStep {
-                    when: None,
-                    ..ask_all
-                });
-                steps
-            }
-            (None, None) => without_way(
-                imported,
-                NextStep::new("redrill has found no commands that repair this"),
-            ),
-        };
-    }
     let are_slots_left = !repairs_slots && !imported.unowned_slots().is_empty();
     let of_replicas = if way.remedies.is_empty() {
         min_replicas::way_out(&imported.state)
@@ -212,57 +256,31 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
         None
     };
     let own = [
+        way.failure.clone(),
         are_slots_left.then(|| NextStep::new(SLOTS_ARE_LEFT)),
         of_replicas.map(NextStep::new),
     ];
     let otherwise = way.otherwise.iter().cloned().chain(moved::if_so(imported));
-    let failure = way
-        .failure
-        .iter()
-        .flat_map(|why| without_way(imported, why.clone()));
-    // The operator will start them when the repairs are done.
-    let save = if way.saves_outdated {
-        None
-    } else {
-        node_down::save_outdated(imported)
-    };
-    failure
-        .chain(save)
-        .chain(own.into_iter().flatten())
+    own.into_iter()
+        .flatten()
         .chain(otherwise)
-        .chain(ask_all)
+        .chain(ask_all(imported).map(if_unsure))
         .collect()
 }
 
-/// Whatever the operator tries instead must not overwrite the files of a stopped node.
-fn without_way(imported: &Imported<'_>, why: NextStep) -> Vec<NextStep> {
-    let copies = imported
-        .shards_at_stake()
-        .iter()
-        .flat_map(|shard| &shard.copies);
-    let stopped = copies.filter(|copy| copy.can_serve() && imported.may_start(copy));
-    let nodes = stopped.map(|copy| copy.node).chain(imported.outdated());
-    let names = imported.names(nodes.collect::<IndexSet<usize>>());
-    let save = Chore::of(Kind::SaveFiles, names).map(|save| save.step(imported));
-    save.into_iter().chain([why]).collect()
-}
-
 fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
-    if let Some(words) = master_hangs::way_out(imported) {
-        // Its inquiry has the saves.
-        return Some(vec![NextStep::new(words)]);
-    }
-    let words =
-        unowned_slots::obstacle(imported).or_else(|| min_replicas::way_out(&imported.state));
+    let words = master_hangs::way_out(imported)
+        .or_else(|| unowned_slots::obstacle(imported))
+        .or_else(|| min_replicas::way_out(&imported.state));
     if let Some(step) = words
         .map(NextStep::new)
         .or_else(|| open_slots::way_out(imported))
     {
-        return Some(without_way(imported, step));
+        return Some(vec![step]);
     }
     if imported.nodes.len() > MOST_NODES {
         let why = sentence!("redrill tries no repairs for more than {MOST_NODES} nodes");
-        return Some(without_way(imported, NextStep::new(why)));
+        return Some(vec![NextStep::new(why)]);
     }
     start_of_idle_masters(imported)
 }

@@ -180,57 +180,71 @@ fn a_former_master_is_saved_with_a_command_unless_it_is_gone() {
     }
 }
 
-/// Outages that get no script, each with the words of its own step.
-fn outages_without_script(change: fn(&str) -> String) -> Vec<(RealCluster, &'static str)> {
-    let of = |text: &str| cluster(&change(text));
+/// Outages with the steps that they need if r1 is a former master. Only the last one is about the outage.
+fn outages(change: fn(&str) -> String) -> Vec<(RealCluster, &'static [&'static str])> {
+    let of = |text: &str| {
+        let look = format!("slot=0 {APPENDED}");
+        with_looks(cluster(&change(text)), &[(4, &look)])
+    };
     let mut hanging = NodeAnswers::default();
     hanging.hangs = true;
     let hanging = [(NodeId::from_hex(id(2).as_bytes()).unwrap(), hanging)];
     let dead = list(&[(3, ",fail"), (6, ",fail")]).replace("connected 10923", "disconnected 10923");
     let migrating = list(&[]).replace("0-5460", &format!("0-5460 [7->-{}]", id(6)));
     let migrating = migrating.replace(&format!("slave {} 0 0 3", id(3)), "master,fail - 0 0 3");
+    let with_gap = list(&[]).replace("10923-16383", "10923-16000");
+    let with_gap = format!("{with_gap}cluster_state:fail\ncluster_slots_assigned:16001\n");
     vec![
-        (of(&dead), "Look at the files"),
-        (of(&list(&[(3, ",fail")])), "Let redrill ask all nodes"),
+        (of(&dead), &["r1 stopped", "Look at the files"]),
+        (
+            of(&list(&[(3, ",fail")])),
+            &["r1 stopped", "Let redrill ask all nodes"],
+        ),
         (
             of(&list(&[(2, ",fail"), (5, ",fail")])).with_answers(hanging.into()),
-            "Look at the process of m2",
+            &[
+                "r1 stopped",
+                "Copy the files of r1",
+                "Look at the process of m2",
+            ],
         ),
-        (of(&migrating), "finish the migration"),
+        (
+            of(&migrating),
+            &["r1 to a safe place", "finish the migration"],
+        ),
+        (of(&with_gap), &["r1 stopped", "slots 16001-16383"]),
     ]
 }
 
 #[test]
-fn each_answer_without_a_script_first_holds_or_saves_a_former_master() {
-    let look = format!("slot=0 {APPENDED}");
-    let first_guard = |known: RealCluster, own: &str| {
-        let way = way(&with_looks(known, &[(4, &look)]));
-        let (before, _) = way.split_once(own).unwrap_or_else(|| panic!("{way}"));
-        let is_guarded = before.lines().any(|step| {
-            step.contains("r1") && (step.starts_with("Keep ") || step.starts_with("Copy the files"))
-        });
-        (is_guarded, way)
-    };
-    for (known, own) in outages_without_script(with_former_master) {
-        let (is_guarded, way) = first_guard(known, own);
-        assert!(is_guarded, "{way}");
+fn a_former_master_is_held_or_saved_before_the_step_that_ends_an_outage() {
+    for (known, steps) in outages(with_former_master) {
+        says_in_order(&way(&known), steps);
     }
-    for (known, own) in outages_without_script(str::to_owned) {
-        let (is_guarded, way) = first_guard(known, own);
-        assert!(!is_guarded, "{way}");
+    for (known, steps) in outages(str::to_owned) {
+        let way = way(&known);
+        says(&way, steps[steps.len() - 1]);
+        assert!(!way.contains("r1"), "{way}");
     }
 }
 
 #[test]
-fn a_former_master_that_is_loading_is_killed_and_not_kept_stopped() {
+fn a_former_master_that_is_loading_is_killed_first_and_not_kept_stopped() {
     let text = with_former_master(&without_r3(&[(3, ",fail")]));
     let text = text.replace("connected 10923", "disconnected 10923");
     let of_former = format!("slot=0 {APPENDED}");
-    let before_look: &[(u8, &str)] = &[(4, &of_former)];
-    for looks in [before_look, &[(3, APPENDED), (4, &of_former)]] {
-        let known = with_info(cluster(&text), 4, "loading:1 role:master");
-        let way = way(&with_looks(known, looks));
-        says(&way, "r1 (kill -9) before the data are loaded");
+    let repaired = with_looks(cluster(&text), &[(3, APPENDED), (4, &of_former)]);
+    let mut all = outages(with_former_master);
+    all.push((repaired, &["Start the master m3", "Copy the files of r1"]));
+    for (known, steps) in all {
+        let mut loading = NodeAnswers::default();
+        loading.set_info("loading:1\nrole:master");
+        let mut answers = known.answers.clone();
+        answers.insert(NodeId::from_hex(id(4).as_bytes()).unwrap(), loading);
+        let way = way(&known.with_answers(answers));
+        let mut wanted = vec!["r1 (kill -9) before the data are loaded"];
+        wanted.extend(steps.iter().filter(|step| **step != "r1 stopped"));
+        says_in_order(&way, &wanted);
         assert!(!way.contains("r1 stopped"), "{way}");
     }
 }

@@ -2,9 +2,9 @@
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 
+use super::guard::Guard;
 use super::inquiry::{Inquiry, ask_with};
 use super::of_real_cluster::Tried;
-use crate::advice::change::chore::{Chore, Kind};
 use crate::diagnosis::of_real_cluster::Diagnosis;
 use crate::diagnosis::rules::older_than_replica;
 use crate::import::facts::imported::Imported;
@@ -36,11 +36,10 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
 /// No replica is known to have all that its master has.
 fn keep_masters(imported: &Imported<'_>) -> Vec<NextStep> {
     let replicas = older_than_replica::at_risk(imported);
-    let kinds = [Kind::Hold, Kind::SaveFiles, Kind::Release];
-    let mut stopped = imported.names(imported.outdated());
-    stopped.retain(|node| !replicas.contains(node));
-    stopped.extend(&replicas);
-    let mut steps = Chore::steps(&kinds, &stopped, imported);
+    let is_at_risk = |node: &usize| replicas.contains(&imported.any_name(*node));
+    let mut stopped = Vec::from_iter(imported.outdated().filter(|node| !is_at_risk(node)));
+    stopped.extend((0..imported.nodes.len()).filter(is_at_risk));
+    let mut steps = Guard::SaveAfterScripts(stopped).steps(imported).concat();
     let when = "the older writes matter more than those since the restart";
     steps.push(ask_with("--keep", &replicas, when.into()));
     steps

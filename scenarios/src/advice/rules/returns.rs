@@ -17,7 +17,8 @@ pub(crate) fn bring_back(layout: &Layout) -> Option<Change> {
     let with = |condition| layout.all(|it| layout.troubles[it].condition == Some(condition));
     let mut change = start_and_meet(layout, &with(Condition::Down), &with(Condition::Replaced))?;
     // A master that has been replaced copies its successor.
-    let replaced = layout.all(|node| !layout.runs(node) && !layout.nodes()[node].slots.is_empty());
+    let replaced =
+        layout.all(|node| !layout.runs(node) && layout.nodes()[node].replica_of.is_none());
     change
         .stakes
         .files

@@ -88,7 +88,7 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     save_outdated(imported).into_iter().chain([step]).collect()
 }
 
-pub(crate) fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
     let names = imported.names(imported.outdated());
     (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))).command(COPY))
 }
