@@ -1,6 +1,7 @@
 //! Applies configuration changes at run time (the `apply` functions of `config.c`).
 
 use crate::config::Config;
+use crate::data::replication;
 use crate::node::Node;
 
 /// Why a new value cannot take effect while the node runs; `None` if it can. The node opens its
@@ -30,5 +31,9 @@ pub(super) fn changes(node: &mut Node, before: &Config) {
     if config.repl_backlog_size_bytes != before.repl_backlog_size_bytes {
         let limit_bytes = config.repl_backlog_size_bytes;
         node.data.replication.resize_backlog(limit_bytes);
+    }
+    let needs = |config: &Config| (config.min_replicas_to_write, config.min_replicas_max_lag_s);
+    if needs(&node.data.config) != needs(before) {
+        replication::count_good_replicas(&mut node.data);
     }
 }

@@ -32,8 +32,8 @@ pub(crate) use self::follower::{
     forget_history, from_master, keeps_old_keyspace, load, loads_while_receiving, refuse_snapshot,
 };
 pub(crate) use self::source::{
-    Replica, ReplicaState, acknowledged_by, ask_for_acks_now, feed_replicas, good_replicas,
-    is_alive, psync, replconf, replica_closed, request_acks, set_slot_takers,
+    Replica, ReplicaState, acknowledged_by, ask_for_acks_now, count_good_replicas, feed_replicas,
+    good_replicas, is_alive, psync, replconf, replica_closed, request_acks, set_slot_takers,
 };
 
 pub(crate) use self::transfer::cron as transfer_cron;

@@ -552,7 +552,7 @@ fn drop_silent_replicas(data: &mut Data) {
 }
 
 /// `refreshGoodSlavesCount`
-fn count_good_replicas(data: &mut Data) {
+pub(crate) fn count_good_replicas(data: &mut Data) {
     let (wanted, max_lag_s) = (
         data.config.min_replicas_to_write,
         data.config.min_replicas_max_lag_s,

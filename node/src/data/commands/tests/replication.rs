@@ -206,6 +206,14 @@ fn writes_need_good_replicas_if_configured() {
 }
 
 #[test]
+fn good_replicas_are_counted_as_soon_as_they_are_needed() {
+    followed().check(&[
+        ("CONFIG SET min-replicas-to-write 1", "OK"),
+        ("SET k v", "OK"),
+    ]);
+}
+
+#[test]
 fn a_replica_connection_does_not_touch_keys() {
     let mut lone = followed();
     for line in ["GET k", "SET k v", "DBSIZE"] {
