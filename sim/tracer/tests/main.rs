@@ -199,6 +199,14 @@ fn in_a_container_addresses_and_the_random_numbers_of_openssl_repeat() {
 }
 
 #[test]
+fn a_program_takes_the_same_time_in_a_container() {
+    let code = python("long = [bytearray(1 << 20) for _ in range(9)]\nprint(time.time_ns())");
+    let on_host = run(0, &[&code]);
+    forbid(&[libc::SYS_personality]);
+    assert_eq!(run(0, &[&code]), on_host);
+}
+
+#[test]
 fn programs_reach_each_other_by_loopback_unix_sockets_and_files() {
     let addresses = "[(2, ('127.0.0.1', 80)), (1, 'path'), (1, '\\0abstract')]";
     let server = python(&format!(

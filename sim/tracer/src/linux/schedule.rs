@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::call::{Call, Event, Outcome, Wait};
+use super::calls::memory;
 use super::sys::{Stop, Thread};
 use super::{NEVER, Pid, Task, Tracer};
 use crate::{Network, Stuck};
@@ -132,10 +133,19 @@ impl Tracer {
             if !self.run_to_call((tid, pid), real) {
                 break;
             }
-            self.clock.advance(CALL_NS);
+            let mut call = Call::new(real, (tid, pid), program, self.clock.now_ns());
+            // Only in a container do these calls stop a thread. A seed must be the same run there.
+            let takes_time = !memory::is_placed(&call);
+            if takes_time {
+                self.clock.advance(CALL_NS);
+            }
             let now_ns = self.clock.now_ns();
+            call.began_ns = now_ns;
             if let Some(task) = self.tasks.get_mut(&tid) {
-                task.call = Some(Call::new(real, (tid, pid), program, now_ns));
+                task.call = Some(call);
+            }
+            if !takes_time {
+                continue;
             }
             self.close_unused(network);
             if now_ns >= self.schedule.limit_ns.min(self.schedule.turn_ends_ns) {

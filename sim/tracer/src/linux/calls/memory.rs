@@ -32,6 +32,14 @@ impl Layout {
     }
 }
 
+/// Whether it is one of [`CALLS`].
+pub(in crate::linux) const fn is_placed(call: &Call) -> bool {
+    matches!(
+        call.number,
+        libc::SYS_brk | libc::SYS_mmap | libc::SYS_mremap
+    )
+}
+
 pub(in crate::linux) fn are_addresses_random(thread: Thread) -> bool {
     let text = std::fs::read_to_string(format!("/proc/{}/personality", thread.0));
     let flags = text
