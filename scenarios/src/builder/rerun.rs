@@ -21,8 +21,7 @@ impl Rerun {
             words.push("--doc".to_owned());
             return Some(Self(words));
         }
-        let deps = deps_folder(&program)?;
-        if deps.parent()?.ends_with("release") {
+        if profile_folder(&program)?.ends_with("release") {
             words.push("--release".to_owned());
         }
         words.extend(
@@ -84,13 +83,18 @@ pub(super) fn test_name() -> Option<String> {
 pub(super) fn target_folder() -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     let is_tagged = |folder: &&Path| folder.join("CACHEDIR.TAG").is_file();
-    let of_test = || deps_folder(&program)?.parent()?.parent();
+    let of_test = || profile_folder(&program)?.parent();
     let of_program = || program.ancestors().take(5).find(is_tagged);
     Some(of_test().or_else(of_program)?.to_owned())
 }
 
-fn deps_folder(program: &Path) -> Option<&Path> {
-    program.parent().filter(|folder| folder.ends_with("deps"))
+/// `target/debug`, if this program is a test. That is in `deps`, and since Cargo 1.100 in `build/PACKAGE/HASH/out`.
+fn profile_folder(program: &Path) -> Option<&Path> {
+    let above = |levels: usize, name: &str| {
+        let folder = program.ancestors().nth(levels)?;
+        folder.ends_with(name).then_some(folder.parent()?)
+    };
+    above(1, "deps").or_else(|| above(1, "out").and(above(4, "build")))
 }
 
 fn package_folder() -> Option<PathBuf> {
@@ -120,4 +124,23 @@ fn test_file(program: &Path) -> Option<String> {
         .into_iter()
         .find(exists)
         .filter(|_| name != package)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_test_is_known_in_both_layouts_of_cargo() {
+        for (program, is_test) in [
+            ("deps/failover-01", true),
+            ("build/shop/01/out/failover-01", true),
+            ("shop", false),
+            ("examples/shop", false),
+        ] {
+            let profile = Path::new("/shop/target/debug");
+            let program = profile.join(program);
+            assert_eq!(profile_folder(&program), is_test.then_some(profile));
+        }
+    }
 }
