@@ -42,9 +42,11 @@ pub fn address<F: Function>(main: fn(F) -> i32, code: F) -> String {
         .join(",")
 }
 
-/// Each process has the program at another place.
+/// Each process has the program at another place. [`CONSTRUCTOR`] has no address on macOS 12 and later, whose linker
+/// replaces its section by a table.
 fn base() -> usize {
-    &raw const CONSTRUCTOR as usize
+    static ANCHOR: u8 = 0;
+    &raw const ANCHOR as usize
 }
 
 unsafe fn call<F: Function>(main: usize, code: usize) -> i32 {
@@ -113,7 +115,7 @@ fn later_constructors() -> &'static [Constructor] {
     let all = unsafe {
         std::slice::from_raw_parts(first, index_of(&raw const __init_array_end as usize))
     };
-    &all[index_of(base()) + 1..]
+    &all[index_of(&raw const CONSTRUCTOR as usize) + 1..]
 }
 
 #[cfg(not(target_os = "linux"))]
