@@ -93,6 +93,32 @@ fn a_panic_on_any_thread_shows_its_line_and_its_seed() {
 }
 
 #[test]
+fn a_panic_has_a_backtrace_only_if_one_is_wanted() {
+    #[inline(never)]
+    fn deep_inside_the_service() {
+        panic!("no stock");
+    }
+    const VARIABLE: &str = "WITH_BACKTRACE";
+    if std::env::var_os(VARIABLE).is_some() {
+        let drill = one_master("duration = '1s'").program("shop", |_| deep_inside_the_service());
+        return println!("{}", drill.run().unwrap());
+    }
+    for (value, has_frame) in [("1", true), ("0", false)] {
+        let output = Command::new(std::env::current_exe().unwrap())
+            .args(["a_panic_has_a_backtrace", "--nocapture"])
+            .envs([(VARIABLE, "1"), ("RUST_BACKTRACE", value)])
+            .output();
+        let text = String::from_utf8(output.unwrap().stdout).unwrap();
+        assert!(text.contains("panic: no stock"), "{text}");
+        assert_eq!(
+            text.contains("::deep_inside_the_service"),
+            has_frame,
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn a_check_after_the_drill_counts() {
     let drill = one_master("duration = '1s'").program("shop", |cluster| {
         work(cluster);

@@ -1,5 +1,6 @@
 //! What the process of a function runs in place of `main`.
 
+use std::backtrace::Backtrace;
 use std::io::{self, Write};
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 
@@ -46,8 +47,35 @@ pub(super) fn main(code: &dyn Fn(ProgramCluster, &str) -> Option<String>) -> i32
 /// A worker that panics must fail the test, although nothing may ever join its thread or task.
 fn exit_on_panic(panic: &PanicHookInfo<'_>) {
     let panic = panics::describe(panic.payload(), panic.location());
-    print(&format!("panic: {}\n  at {}\n", panic.text, panic.place));
+    let is_wanted = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
+    let stack = is_wanted.then(|| own_frames(&Backtrace::force_capture().to_string()));
+    let (text, place, stack) = (panic.text, panic.place, stack.unwrap_or_default());
+    print(&format!("panic: {text}\n  at {place}\n{stack}"));
     std::process::exit(PANICKED);
+}
+
+/// One line for each function that has led to a panic. A result quotes only the first few.
+fn own_frames(backtrace: &str) -> String {
+    let functions = backtrace.lines().filter_map(|line| {
+        let (number, function) = line.split_once(": ")?;
+        number.trim().parse::<u32>().is_ok().then_some(function)
+    });
+    let is_of_library = |function: &&str| {
+        let path = function.trim_start_matches('<');
+        [
+            "std::",
+            "core::",
+            "alloc::",
+            "redrill::",
+            "redrill_hooks::",
+            "__",
+            "rust_begin_unwind",
+        ]
+        .iter()
+        .any(|start| path.starts_with(start))
+    };
+    let own = functions.filter(|function| !is_of_library(function));
+    own.map(|function| format!("  in {function}\n")).collect()
 }
 
 fn print(text: &str) {
