@@ -9,7 +9,7 @@ use redrill_sim::scenario::Scenario;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::Drill;
+use super::{Drill, warnings};
 use crate::run::client::{self, ClientResult, Cluster};
 use crate::run::program::{Function, ProgramCluster};
 use crate::steer::SteeredCluster;
@@ -81,7 +81,7 @@ impl Drill {
         name: &str,
         code: fn(ProgramCluster) -> R,
     ) -> Self {
-        self.add_client(name, None, Code::Function(Function::new(code)))
+        self.add_client::<R>(name, None, Code::Function(Function::new(code)))
     }
 
     /// As [`Self::program`], and the code gets a copy of `value`.
@@ -112,7 +112,7 @@ impl Drill {
             ),
             Err(error) => panic!("the value for {name} cannot be written as JSON: {error}"),
         };
-        self.add_client(name, None, Code::Function(Function::with_value(json, code)))
+        self.add_client::<R>(name, None, Code::Function(Function::with_value(json, code)))
     }
 
     /// Runs the code of [`Self::program`] in real time, on real ports of loopback. Then it also reaches other services there, but
@@ -234,7 +234,7 @@ impl Drill {
         F: Future<Output = R> + 'static,
         R: ClientResult + 'static,
     {
-        self.add_client(name, None, Code::Task(client::program(code)))
+        self.add_client::<R>(name, None, Code::Task(client::program(code)))
     }
 
     /// Adds a client as [`Drill::client`] does, in a zone of the drill.
@@ -270,10 +270,16 @@ impl Drill {
                 zones.join(", ")
             );
         };
-        self.add_client(name, Some(index), Code::Task(client::program(code)))
+        self.add_client::<R>(name, Some(index), Code::Task(client::program(code)))
     }
 
-    fn add_client(mut self, name: &str, zone: Option<usize>, code: Code) -> Self {
+    /// `R` is what the code returns.
+    fn add_client<R>(mut self, name: &str, zone: Option<usize>, code: Code) -> Self {
+        if client::inner_results::may_hide_error::<R>() {
+            warnings::show(&format!(
+                "{name} returns a Result inside another value, so its error cannot fail the test. Unpack it with `?`."
+            ));
+        }
         let client = TestClient {
             name: name.to_owned(),
             zone,

@@ -11,6 +11,7 @@ use redrill_sim::scenario::Scenario;
 
 use crate::drill::program_spec;
 
+pub(crate) mod inner_results;
 pub(crate) mod real_sockets;
 #[cfg(any(feature = "redis", feature = "redis-0-32"))]
 mod redis;
@@ -61,7 +62,10 @@ impl ClientResult for <fn() -> ! as Returns>::Output {
 
 impl<T, E: Debug> ClientResult for Result<T, E> {
     fn into_error(self) -> Option<String> {
-        self.err().map(|error| format!("{error:?}"))
+        match self {
+            Ok(value) => inner_results::is_error(&value).then(|| inner_results::FAILED.to_owned()),
+            Err(error) => Some(format!("{error:?}")),
+        }
     }
 }
 
