@@ -20,14 +20,13 @@ pub(crate) mod replication;
 mod slots;
 mod status;
 mod time;
-mod waits;
 
 use redrill_sim::checkers::{ClusterModel, Findings};
 use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 
 pub(crate) use announcements::Announcements;
-pub(crate) use clients::{ClientError, Clients, Hold, Window};
+pub(crate) use clients::{ClientError, Clients, Window};
 pub(crate) use elections::{Election, Elections, MasterLink, Masters};
 pub(crate) use failovers::Failover;
 pub(crate) use faults::Fault;
@@ -85,7 +84,7 @@ impl<'t> History<'t> {
         };
         history.read_log();
         history.clients.drop_unrelated_connects();
-        history.clients.add_held_commands();
+        history.clients.add_holds(trace, part);
         history.failovers = history.find_failovers();
         history.mark_replaced_claims(&findings.ledger);
         history.failing_writes = history.find_failing_writes();
@@ -105,7 +104,6 @@ impl<'t> History<'t> {
                 continue;
             }
             self.times.observe(record);
-            self.clients.troubles.observe(record);
             if self.part.includes(&record.event) {
                 self.clients.observe(record, code);
             }

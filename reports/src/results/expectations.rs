@@ -115,22 +115,21 @@ pub fn summarize(
 
 /// The true result lies between these two: what was not measured is as low as it can be, or infinite.
 pub(crate) fn range(measure: AnyMeasure, wanted: Statistic, runs: &[Sample]) -> Option<(f64, f64)> {
-    let mut values: Vec<Value> = runs.iter().flat_map(|run| &run.values).copied().collect();
+    let values = || runs.iter().flat_map(|run| &run.values);
     let missing = runs.iter().filter(|run| run.has_gaps(measure)).count();
     if wanted == Statistic::Count && measure.per() != Per::Run && !runs.is_empty() {
-        let count = values.len() as f64;
+        let count = values().count() as f64;
         return Some((count, if missing > 0 { f64::INFINITY } else { count }));
     }
-    if values.is_empty() {
-        return None;
-    }
-    values.extend(std::iter::repeat_n(Value::at_least(0.0), missing));
-    let of = |value: fn(Value) -> f64| {
-        let mut sorted: Vec<f64> = values.iter().copied().map(value).collect();
+    values().next()?;
+    let of = |mut sorted: Vec<f64>, of_missing: f64| {
+        sorted.extend(std::iter::repeat_n(of_missing, missing));
         sorted.sort_unstable_by(f64::total_cmp);
         statistic(wanted, &sorted)
     };
-    of(|it| it.value).zip(of(Value::or_infinity))
+    let least = values().map(|value| value.value).collect();
+    let most = runs.iter().flat_map(Sample::at_most).collect();
+    of(least, 0.0).zip(of(most, f64::INFINITY))
 }
 
 /// Evaluates limits for any measures.

@@ -110,6 +110,9 @@ impl Drill {
                     "{loss} (expect.lost-acked-writes). Drill::what_helps() tries remedies."
                 ));
             }
+            if let Some(stuck) = assessment.stuck_program() {
+                warnings::show(&stuck);
+            }
             let lines = assessment.explanations();
             for line in lines.iter().filter(|line| line.is_warning()) {
                 warnings::show(&line.text);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use redrill::reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
+use redrill::reports::expectations::ExpectationOutcome::{Met, Missed, NotEnoughData};
 use redrill::reports::saved;
 use redrill::sim::trace_io;
 use redrill::{Cluster, Drill, Outcome};
@@ -142,32 +142,124 @@ fn a_limit_without_a_client_keeps_its_meaning_and_warns_if_it_hides_a_miss() {
     }
 }
 
+/// Writes to `orders` every 50 ms for this long. Then it sleeps, and writes to r1. Nothing that it sends fails.
+async fn write_and_sleep(cluster: Cluster, writes_for_ms: u64) {
+    let end = Instant::now() + Duration::from_millis(writes_for_ms);
+    let mut link = Link::to(0, &cluster);
+    while Instant::now() < end {
+        link.send("SET orders 1").await.unwrap();
+        pause(50).await;
+    }
+    while !cluster.is_over() {
+        pause(50).await;
+    }
+    let _ = Link::to(3, &cluster).send("SET orders 1").await;
+}
+
+/// Like a library that sees its connection close between two commands, and holds the next one back for this long.
+async fn hold_back(cluster: Cluster, holds_for_ms: u64) {
+    let mut stream = cluster.connect(cluster.addresses()[0]).await.unwrap();
+    while !cluster.is_over() {
+        stream.write_all(b"SET orders 1\r\n").await.unwrap();
+        assert!(stream.read(&mut [0; 200]).await.unwrap() > 0);
+        let mut nothing = [0];
+        let closed = tokio::time::timeout(Duration::from_millis(50), stream.read(&mut nothing));
+        if closed.await.is_ok() {
+            let end = Instant::now() + Duration::from_millis(holds_for_ms);
+            while Instant::now() < end && !cluster.is_over() {
+                pause(10).await;
+            }
+            stream = cluster.connect(cluster.addresses()[3]).await.unwrap();
+        }
+    }
+}
+
+fn with_crash(limit: &str) -> Drill {
+    let step = "step = [{ at = '5s', crash = 'm1' }]";
+    Drill::parse(&format!("{START}\n{step}\nexpect.client.shop.{limit}")).unwrap()
+}
+
 #[test]
-fn a_client_that_falls_silent_with_the_fault_meets_no_limit_for_its_gap() {
-    for (writes_for_ms, resumes, wanted) in [
-        (4950, true, NotEnoughData),
-        (4950, false, Met),
-        (300, true, Met),
+fn the_time_in_which_a_library_holds_a_write_back_is_a_gap() {
+    for (holds_for_ms, gap_ms, at_least, wanted) in [
+        (4000, 4000.0, false, Met),
+        (7000, 7000.0, false, Missed),
+        (60_000, 9000.0, true, Missed),
     ] {
-        let keys =
-            "expect.client.shop.write-gap = 'max < 6s'\nstep = [{ at = '5s', crash = 'm1' }]";
-        let drill = Drill::parse(&format!("{START}\n{keys}")).unwrap().client(
-            "shop",
-            move |cluster| async move {
-                let end = Instant::now() + Duration::from_millis(writes_for_ms);
-                let mut link = Link::to(0, &cluster);
-                while Instant::now() < end {
-                    link.send("SET orders 1").await.unwrap();
-                    pause(50).await;
-                }
-                if resumes {
-                    while !cluster.is_over() {
-                        pause(50).await;
-                    }
-                    Link::to(3, &cluster).send("SET orders 1").await.unwrap();
-                }
-            },
+        let drill = with_crash("write-gap = 'max < 6s'")
+            .set("converge-within=2s")
+            .unwrap();
+        let drill = drill.client("shop", move |cluster| hold_back(cluster, holds_for_ms));
+        let outcome = drill.simulate(&|_| ()).unwrap();
+        let limit = &outcome.summary.expectations[0];
+        assert_eq!(
+            (limit.outcome, limit.at_least),
+            (wanted, at_least),
+            "{outcome}"
         );
+        assert!((measured(&outcome)[0] - gap_ms).abs() < 100.0, "{outcome}");
+    }
+}
+
+#[test]
+fn a_silence_that_also_occurs_without_faults_is_no_gap() {
+    for writes_for_ms in [300, 4950] {
+        let drill = with_crash("write-gap = 'max < 6s'");
+        let drill = drill.client("shop", move |cluster| {
+            write_and_sleep(cluster, writes_for_ms)
+        });
+        let outcome = drill.simulate(&|_| ()).unwrap();
+        assert!(measured(&outcome)[0] < 100.0, "{outcome}");
+    }
+}
+
+#[test]
+fn the_gap_of_a_slow_writer_begins_with_its_last_success() {
+    let drill = with_crash("write-gap = 'max < 9s'").client("shop", |cluster| async move {
+        let mut links = [0, 3].map(|node| Link::to(node, &cluster));
+        while !cluster.is_over() {
+            if links[0].send("SET orders 1").await.is_err() {
+                let _ = links[1].send("SET orders 1").await;
+            }
+            pause(1900).await;
+        }
+    });
+    let outcome = drill.simulate(&|_| ()).unwrap();
+    let turns = measured(&outcome)[0] / 1900.0;
+    assert!(turns >= 2.0 && turns.fract() < 0.05, "{outcome}");
+}
+
+#[test]
+fn a_gap_that_rare_writes_show_only_in_part_meets_a_limit_above_the_time_between_two_of_them() {
+    for (limit, wanted) in [("20s", Met), ("3500ms", NotEnoughData)] {
+        let drill = Drill::parse(&format!(
+            "duration = '30s'
+            config.cluster-node-timeout = 2000
+            workload.clients = {{ count = 1, rate = '5/s' }}
+            step = [{{ at = '5s', crash = 'm1', restart-after = '10s' }}]
+            expect.client.c1.write-gap = 'max < {limit}'"
+        ));
+        let outcome = drill.unwrap().simulate(&|_| ()).unwrap();
+        let limit = &outcome.summary.expectations[0];
+        assert_eq!((limit.outcome, limit.at_least), (wanted, true), "{outcome}");
+    }
+}
+
+#[test]
+fn only_a_redirect_that_is_never_followed_is_a_failed_operation() {
+    let keys = "step = [{ at = '1s', run = 'CLUSTER FAILOVER', on = 'r1' }, { at = '9s', run = 'CLUSTER FAILOVER', on = 'm1' }]
+        expect.client.shop.failed-operations = 'max <= 0%'";
+    for (follows, wanted) in [(true, Met), (false, Missed)] {
+        let drill = Drill::parse(&format!("{START}\n{keys}")).unwrap();
+        let drill = drill.client("shop", move |cluster| async move {
+            let mut links = [0, 3].map(|node| Link::to(node, &cluster));
+            while !cluster.is_over() {
+                if links[0].send("GET orders").await.is_err() && follows {
+                    links[1].send("GET orders").await.unwrap();
+                }
+                pause(200).await;
+            }
+        });
         let outcome = drill.simulate(&|_| ()).unwrap();
         assert_eq!(outcome.summary.expectations[0].outcome, wanted, "{outcome}");
     }

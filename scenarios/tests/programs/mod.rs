@@ -7,6 +7,7 @@ mod real_sockets;
 mod repeats;
 mod results;
 mod steps;
+mod untested;
 mod workers;
 
 use std::io;

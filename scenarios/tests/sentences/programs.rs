@@ -18,7 +18,16 @@ pub(super) fn summaries() -> Vec<Summary> {
     let late = late.client("shop", |cluster| work(cluster, false));
     let held = drill("step = [{ at = '1s', stall = 'r3', for = '3s' }]");
     let held = held.client("shop", |cluster| work(cluster, true));
-    let all = [fails, late, held].map(|drill| drill.simulate(&|_| ()).unwrap().summary);
+    let spared = drill("step = [{ at = '1s', crash = 'm3' }]");
+    let spared = spared.client("shop", |cluster| work(cluster, false));
+    let early =
+        drill("step = [{ at = '1s', crash = 'm3' }]").client("shop", |cluster| async move {
+            let mut master = cluster.connect(cluster.addresses()[0]).await?;
+            master.write_all(b"SET orders 1\r\n").await?;
+            master.read(&mut [0; 200]).await
+        });
+    let all =
+        [fails, late, held, spared, early].map(|drill| drill.simulate(&|_| ()).unwrap().summary);
     let mut all = Vec::from(all);
     all.extend([never_ends(), interrupted(), steered(false), steered(true)]);
     all

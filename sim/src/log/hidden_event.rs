@@ -6,8 +6,9 @@ use super::reads::Read;
 use super::refusals::Refusal;
 use super::supervised::Supervised;
 use super::trace::{
-    ClientNumber, NodeNumber, VERSION_WITH_LATER_LIMITS, VERSION_WITH_STEP_NUMBERS,
-    VERSION_WITH_SUBJECTS, VERSION_WITH_SUPERVISORS, VERSION_WITHOUT_PROGRAMS,
+    ClientNumber, NodeNumber, Phase, Record, Trace, VERSION_WITH_LATER_LIMITS,
+    VERSION_WITH_STEP_NUMBERS, VERSION_WITH_SUBJECTS, VERSION_WITH_SUPERVISORS,
+    VERSION_WITHOUT_PROGRAMS,
 };
 pub use crate::released::step_numbers::StepNumbers;
 use crate::scenario::subject::Subject;
@@ -45,9 +46,42 @@ pub enum HiddenEvent {
     },
     /// How the drill file numbers the steps.
     Steps { numbers: StepNumbers },
+    /// A run without faults was made for this pause of a program.
+    Silence(Silence),
+}
+
+/// An unusually long time in which a program sent no write to a shard, or no read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Silence {
+    pub client: ClientNumber,
+    /// That of its last command.
+    pub slot: u16,
+    pub is_write: bool,
+    pub from_us: u64,
+    pub to_us: u64,
+    /// Whether it also pauses for so long without faults.
+    pub is_usual: bool,
 }
 
 impl HiddenEvent {
+    /// For what only another run has shown.
+    pub(crate) fn add_after_load(trace: &mut Trace, events: impl IntoIterator<Item = Self>) {
+        let mut records = trace.records.iter();
+        let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
+            return;
+        };
+        let at_us = trace.records[audit].at_us;
+        let version = &mut trace.header.schema_version;
+        let records = events.into_iter().map(|event| {
+            *version = event.schema_version().max(*version);
+            let event = event.into();
+            Record { at_us, event }
+        });
+        let next = audit + 1;
+        trace.records.splice(next..next, records);
+    }
+
     /// The first version of the log that may have it. Releases that read only older versions would fail on its line.
     pub(crate) const fn schema_version(&self) -> u32 {
         match self {
@@ -59,7 +93,9 @@ impl HiddenEvent {
                 VERSION_WITH_LATER_LIMITS
             }
             Self::Subject { .. } | Self::BusPortBlocked { .. } => VERSION_WITH_SUBJECTS,
-            Self::Delayed { .. } | Self::Steps { .. } => VERSION_WITH_STEP_NUMBERS,
+            Self::Delayed { .. } | Self::Steps { .. } | Self::Silence(_) => {
+                VERSION_WITH_STEP_NUMBERS
+            }
             Self::Replies { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
@@ -72,6 +108,7 @@ impl HiddenEvent {
             Self::Limit(_)
             | Self::Subject { .. }
             | Self::EndsByItself { .. }
+            | Self::Silence(_)
             | Self::Steps { .. } => false,
             // The words of the fault say the same.
             Self::BusPortBlocked { .. } | Self::Delayed { .. } => false,

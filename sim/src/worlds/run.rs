@@ -8,6 +8,7 @@ use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
+use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{
     ClientInfo, Event, Evidence, Header, Phase, Record, SIMULATION, Trace,
     VERSION_WITH_LATER_LIMITS, VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS,
@@ -170,20 +171,7 @@ pub fn add_own_ends(
         Ok(OwnEnds::of(&long.map_err(|failure| failure.error)?.trace))
     });
     let events = ends.as_ref().map_err(Clone::clone)?.events_for(trace);
-    let mut records = trace.records.iter();
-    let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
-        return Ok(());
-    };
-    if events.is_empty() {
-        return Ok(());
-    }
-    for event in events {
-        let version = &mut trace.header.schema_version;
-        *version = event.schema_version().max(*version);
-        let (at_us, event) = (trace.records[audit].at_us, event.into());
-        trace.records.insert(audit + 1, Record { at_us, event });
-    }
-    run.trace_hash = TraceHash::of(trace);
+    HiddenEvent::add_after_load(trace, events);
     Ok(())
 }
 

@@ -4,16 +4,14 @@ mod holds;
 mod replies;
 
 use redrill_node::SlotRange;
-use redrill_sim::judge::programs::{HeldUp, Rhythm, Routes};
+use redrill_sim::judge::programs::{HeldUp, Routes};
+use redrill_sim::log::hidden_event::Silence;
 use redrill_sim::log::refusals::ErrorCode;
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 use rustc_hash::FxHashMap;
 
-pub(crate) use self::holds::Hold;
-use self::holds::Troubles;
 pub(crate) use self::replies::ClientError;
-use super::waits::Waits;
 use super::{History, Length, NOTABLE_US, Span};
 
 /// Clients whose load is low or switched off do not notice an outage at once. If none of them sent
@@ -36,10 +34,10 @@ pub(crate) struct Clients {
     /// The last timeout. A client then closes its connection, and gives up the other requests on it.
     timeout: Option<(ClientNumber, u64)>,
     routes: Routes,
-    waits: Waits,
-    pub(super) troubles: Troubles,
-    /// In the order of their starts.
-    pub(crate) holds: Vec<Hold>,
+    /// When the commands were sent that are meant to wait, such as `BLPOP`, by their ends and slots.
+    blocking: FxHashMap<(u64, u16), u64>,
+    /// The silences that only the faults have caused, in the order of their starts.
+    pub(crate) holds: Vec<Silence>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -50,7 +48,7 @@ struct Finished {
     client: ClientNumber,
     /// `None` if it has succeeded.
     error: Option<ClientError>,
-    /// A failed connect of a program, or a ping that hung, for a command that was due.
+    /// A failed connect of a program, or its silence, while a command was due.
     is_connect: bool,
 }
 
@@ -116,8 +114,7 @@ impl Clients {
         Self {
             writes: Vec::new(),
             reads: Vec::new(),
-            waits: Waits::default(),
-            troubles: Troubles::default(),
+            blocking: FxHashMap::default(),
             holds: Vec::new(),
             timeout: None,
             programs: programs.map(|(client, _)| client).collect(),
@@ -151,7 +148,9 @@ impl Clients {
             });
         } else if let Event::Attempt(attempt) = &record.event {
             self.programs.retain(|program| *program != attempt.client);
-            self.waits.observe(attempt, record.at_us);
+            if let (true, Some(end)) = (attempt.may_block, attempt.ended_us.zip(attempt.slot)) {
+                self.blocking.insert(end, record.at_us);
+            }
             for HeldUp { slot, is_write } in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
                     issued_us: record.at_us,
@@ -173,6 +172,15 @@ impl Clients {
 
     fn all(&self, is_write: bool) -> &[Finished] {
         if is_write { &self.writes } else { &self.reads }
+    }
+
+    /// How long an operation has held its client up.
+    fn wait_for(&self, operation: &Finished) -> Span {
+        match self.blocking.get(&(operation.at_us, operation.slot)) {
+            Some(&sent_us) if operation.is_ok() => Span::new(sent_us, sent_us),
+            Some(_) => Span::new(operation.at_us, operation.at_us),
+            None => Span::new(operation.issued_us, operation.at_us),
+        }
     }
 
     /// A gap ends with its last failed operation if all clients that failed in it have stopped using the shard.
@@ -245,10 +253,7 @@ impl History<'_> {
             let streak = streaks
                 .entry(clients.routes.shard(operation.slot))
                 .or_insert(Streak::after(0));
-            let lasted = Span::new(operation.issued_us, operation.at_us);
-            let waited = clients
-                .waits
-                .during(lasted, operation.slot, operation.is_ok());
+            let waited = clients.wait_for(operation);
             streak.first_us = streak.first_us.min(waited.from_us);
             let from_us = streak
                 .first_us
@@ -263,49 +268,23 @@ impl History<'_> {
         waits.max_by_key(|wait| wait.us)
     }
 
-    /// Whether the clients used a shard regularly until an outage, and then not before the drill had ended. A library may hold
-    /// their commands back, so the gap is unknown. A program that has ended, or goes on with other work, may
-    /// be done with the shard.
-    pub(crate) fn falls_silent(&self, is_write: bool) -> bool {
-        self.notable_outages().any(|outage| {
-            let window = Window {
-                out_of_reach: &[],
-                ..self.window(outage)
-            };
-            let from_us = outage.span.from_us;
-            let mut sent = self
-                .clients
-                .all(is_write)
-                .iter()
-                .filter(|operation| window.has(operation))
-                .peekable();
-            let Some(first) = sent.next_if(|operation| operation.at_us < from_us + IDLE_US) else {
-                return false;
-            };
-            let mut rhythm = Rhythm::starting(first.at_us);
-            while let Some(operation) =
-                sent.next_if(|operation| operation.at_us < from_us + IDLE_US)
-            {
-                rhythm.add(operation.at_us);
+    /// The longest time between two successes around a window, which no gap there can exceed. `None` if the second one is
+    /// missing.
+    pub(crate) fn most_gap_us(&self, is_write: bool, window: Window<'_>) -> Option<u64> {
+        let horizon_us = self.times.horizon_us(window.span.from_us);
+        let successes = self.clients.all(is_write).iter();
+        let successes = successes.filter(|operation| operation.is_ok() && window.has(operation));
+        let (mut last_us, mut most_us) = (self.times.formed_us, 0);
+        for at_us in successes.map(|success| success.at_us) {
+            if at_us >= window.span.from_us {
+                most_us = most_us.max(at_us.saturating_sub(last_us));
             }
-            let is_held_back = sent.next().map_or_else(
-                || self.is_mute_since(from_us + IDLE_US),
-                |next| next.issued_us >= self.times.healed_us(),
-            );
-            rhythm.goes_on_at(from_us) && is_held_back
-        })
-    }
-
-    fn is_mute_since(&self, at_us: u64) -> bool {
-        let mut in_drill = self
-            .trace
-            .records
-            .iter()
-            .take_while(|record| record.at_us < self.times.healed_us());
-        let mut last = [self.clients.writes.last(), self.clients.reads.last()]
-            .into_iter()
-            .flatten();
-        last.all(|operation| operation.at_us < at_us) && !in_drill.any(|record| matches!(record.event, Event::ProgramEnded { client, .. } if self.part.has(client, None)))
+            if at_us > window.span.to_us {
+                return (at_us < horizon_us).then_some(most_us);
+            }
+            last_us = at_us;
+        }
+        None
     }
 
     /// The first acknowledged write from this time on, before the drill ended.

@@ -2,11 +2,11 @@
 
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::log::attempt::Attempt;
+use redrill_sim::log::hidden_event::Silence;
 use redrill_sim::trace::{ClientNumber, Header, NodeNumber, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
 use super::{ms, rounded_to_us};
-use crate::history::Hold;
 
 /// Follows, for each client and shard, whether operations succeed.
 #[derive(Debug)]
@@ -87,15 +87,10 @@ impl Availability {
     }
 
     /// Takes a hold when it begins.
-    pub(super) fn add_hold(&mut self, hold: &Hold) {
-        for &HeldUp { slot, is_write } in &hold.commands {
-            let pair = self.pair(hold.client, slot, is_write);
-            self.served
-                .entry(pair)
-                .or_default()
-                .failing_since_us
-                .get_or_insert(hold.span.from_us);
-        }
+    pub(super) fn add_hold(&mut self, hold: &Silence) {
+        let pair = self.pair(hold.client, hold.slot, hold.is_write);
+        let service = self.served.entry(pair).or_default();
+        service.failing_since_us.get_or_insert(hold.from_us);
     }
 
     /// Takes a finished operation.

@@ -127,7 +127,8 @@ impl From<FailoverKind> for FailoverHow {
     }
 }
 
-pub(super) fn all(history: &History<'_>) -> Vec<Failover> {
+/// One for each failover: the operations that show what it did to clients.
+pub(super) fn windows<'a>(history: &'a History<'_>) -> impl Iterator<Item = Window<'a>> {
     let mut spans: Vec<_> = history
         .failovers
         .iter()
@@ -138,25 +139,33 @@ pub(super) fn all(history: &History<'_>) -> Vec<Failover> {
             spans[*index].to_us = spans[*index].to_us.max(outage.span.to_us);
         }
     }
+    let each = history.failovers.iter().zip(spans);
+    each.map(|(failover, span)| Window {
+        slots: &failover.promotion.slots,
+        out_of_reach: &failover.promotion.out_of_reach,
+        span,
+    })
+}
+
+pub(super) fn all(history: &History<'_>) -> Vec<Failover> {
     let open: Vec<_> = history
         .notable_outages()
         .filter(|outage| outage.length.is_lower_bound)
         .collect();
-    let all = history.failovers.iter().zip(spans).map(|(failover, span)| {
-        let promotion = &failover.promotion;
-        let window = Window {
-            slots: &promotion.slots,
-            out_of_reach: &promotion.out_of_reach,
-            span,
-        };
-        // A step gets no credit for what only our healing may have made possible.
-        let is_after_healing = promotion.at_us >= history.times.healed_us()
-            && open
-                .iter()
-                .any(|outage| outage.has_any_of(&promotion.slots));
-        let fault = failover.fault.filter(|_| !is_after_healing);
-        measure(history, failover, window, fault.and_then(Fault::step))
-    });
+    let all = history
+        .failovers
+        .iter()
+        .zip(windows(history))
+        .map(|(failover, window)| {
+            let promotion = &failover.promotion;
+            // A step gets no credit for what only our healing may have made possible.
+            let is_after_healing = promotion.at_us >= history.times.healed_us()
+                && open
+                    .iter()
+                    .any(|outage| outage.has_any_of(&promotion.slots));
+            let fault = failover.fault.filter(|_| !is_after_healing);
+            measure(history, failover, window, fault.and_then(Fault::step))
+        });
     all.collect()
 }
 

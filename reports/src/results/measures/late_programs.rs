@@ -4,10 +4,11 @@
 //! workload end the write gap of the shard. So we look at each program alone.
 
 use redrill_sim::log::attempt::Attempt;
+use redrill_sim::log::hidden_event::Silence;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
 use tiny_sort::stable::sort_by_key;
 
-use crate::history::{History, NOTABLE_US, Span, Window};
+use crate::history::{History, Span, Window};
 use crate::results::facts::{Aside, Trouble};
 
 /// A program is late if it has no success for this long after the slots are served again, µs.
@@ -39,6 +40,10 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
                 .any(|it| it.0 <= outage.span.to_us && outage.span.from_us <= it.1);
             let pause = pause(&successes, history.window(outage), end_us).filter(|_| !is_named);
             let pause = pause.and_then(|pause| {
+                let mut holds = history.clients.holds.iter();
+                if holds.any(|hold| hold.client == client && hold.from_us == pause.0) {
+                    return Some(pause);
+                }
                 while_trying(pause, &attempts, history.window(outage), pause.1 == end_us)
             });
             let Some(pause) = pause else {
@@ -62,19 +67,17 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
 
 /// The longest wait for a node that no outage explains, such as that for a dead replica.
 fn held_while_served(history: &History<'_>, client: ClientNumber) -> Option<Aside> {
+    let span = |hold: &Silence| Span::new(hold.from_us, hold.to_us);
     let holds = history.clients.holds.iter().filter(|hold| {
-        hold.client == client
-            && hold.span.length_us() >= NOTABLE_US
-            && !history
-                .notable_outages()
-                .any(|outage| outage.span.overlaps(hold.span))
+        let mut outages = history.notable_outages();
+        hold.client == client && !outages.any(|outage| outage.span.overlaps(span(hold)))
     });
-    let hold = holds.max_by_key(|hold| hold.span.length_us())?;
+    let hold = holds.max_by_key(|hold| span(hold).length_us())?;
     Some(Aside {
-        span: hold.span,
+        span: span(hold),
         trouble: Trouble::HeldProgram {
             client,
-            node: hold.node?,
+            node: history.awaited_node(hold)?,
         },
     })
 }

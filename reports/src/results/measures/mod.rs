@@ -18,6 +18,7 @@ mod old_data;
 mod outages;
 #[doc(hidden)]
 pub mod programs;
+mod redirects;
 mod run_facts;
 mod side_effects;
 mod stale_reads;
@@ -30,6 +31,7 @@ mod tests;
 mod unanswered;
 mod unfinished;
 mod unprotected;
+mod upper_bounds;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -71,6 +73,7 @@ use aftermath::States;
 use availability::Availability;
 use bus::Bus;
 use mistakes::MistakeRecorder;
+use redirects::Redirects;
 use side_effects::ReplicaTroubles;
 use stranded_clients::StrandedClients;
 use unprotected::Unprotected;
@@ -293,6 +296,7 @@ impl Measures {
         for (measure, why) in lower_bounds {
             measures.mark_incomplete(measure, why);
         }
+        measures.later_mut().upper_bounds = upper_bounds::of(history, &measures);
         measures
     }
 }
@@ -324,10 +328,11 @@ impl<'a> Tally<'a> {
             unprotected: Unprotected::default(),
         };
         let mut holds = history.clients.holds.iter().peekable();
+        let mut redirects = Redirects::default();
         let records = history.trace.records.iter();
         for record in records.filter(|record| history.part.includes(&record.event)) {
             let at_us = record.at_us;
-            while let Some(hold) = holds.next_if(|hold| hold.span.from_us < at_us) {
+            while let Some(hold) = holds.next_if(|hold| hold.from_us < at_us) {
                 tally.availability.add_hold(hold);
             }
             if let Event::Operation(operation) = &record.event {
@@ -337,6 +342,7 @@ impl<'a> Tally<'a> {
                     .stranded
                     .add(&model, &tally.replicas.unreachable, operation, at_us);
             } else if let Event::Attempt(attempt) = &record.event {
+                redirects.observe(attempt, at_us);
                 let has_held_up = tally.availability.add_attempt(attempt, at_us);
                 // A connect has no slot, so it belongs to a shard only by the commands that wait for it.
                 if attempt.is_failed_connect() && (has_held_up || history.part.slots.is_none()) {
@@ -351,6 +357,9 @@ impl<'a> Tally<'a> {
                 model.apply(record);
                 tally.unprotected.observe(&model, record);
             }
+        }
+        for _ in 0..redirects.never_followed(history.times.load_end_us()) {
+            tally.operations.fail(Outcome::TooManyRedirects);
         }
         tally
     }

@@ -12,15 +12,20 @@ use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic}
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
+use super::programs::Exposure;
 use super::{Measures, Value, count};
 use crate::history::{History, Length, NOTABLE_US, Part};
 use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
 use crate::results::summary::measured;
 
 /// With whether it is about writes.
-const GAPS: [(AnyMeasure, bool); 2] = [(AnyMeasure::WriteGap, true), (AnyMeasure::ReadGap, false)];
+pub(super) const GAPS: [(AnyMeasure, bool); 2] =
+    [(AnyMeasure::WriteGap, true), (AnyMeasure::ReadGap, false)];
 
-const SILENT: &str = "it sent nothing to a shard from its failure until the drill was over";
+const SILENT: &str =
+    "it paused for unusually long, and no run without faults shows whether it always does";
+
+const ENDED_EARLY: &str = "it had ended before the first fault";
 
 /// What one run gives to a limit.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -32,6 +37,9 @@ pub(crate) struct Sample {
     /// If nothing went wrong that would give a value: what none could have exceeded. Unlike a value, it lowers no median.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ceiling: Option<f64>,
+    /// If some values are lower bounds: what none of them can have exceeded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) upper_bound: Option<f64>,
 }
 
 impl Sample {
@@ -57,6 +65,14 @@ impl Sample {
             .fold(f64::NEG_INFINITY, f64::max)
     }
 
+    /// The values, each as high as it can be.
+    pub(crate) fn at_most(&self) -> impl Iterator<Item = f64> {
+        self.values.iter().map(|value| match self.upper_bound {
+            Some(bound) if value.at_least => bound.max(value.value),
+            Some(_) | None => value.or_infinity(),
+        })
+    }
+
     /// In a mean, a healthy program would hide another.
     fn worst(mut self) -> Self {
         let worst = self.values.into_iter().reduce(|one, other| Value {
@@ -69,7 +85,11 @@ impl Sample {
 
     fn joined(mut self, other: Self) -> Self {
         if other.highest() > self.highest() {
-            self.subject = other.subject;
+            self.subject = other.subject.clone();
+        }
+        if self.upper_bound.or(other.upper_bound).is_some() {
+            let most = self.at_most().chain(other.at_most()).fold(0.0, f64::max);
+            self.upper_bound = most.is_finite().then_some(most);
         }
         self.values.extend(other.values);
         self.ceiling = self
@@ -88,6 +108,7 @@ impl Measures {
             why_incomplete: self.why_incomplete(measure).map(str::to_owned),
             subject: Subject::default(),
             ceiling: self.later().ceilings.get(&measure).copied(),
+            upper_bound: self.later().upper_bounds.get(&measure).copied(),
         }
     }
 
@@ -161,29 +182,44 @@ struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
     waits: LiteMap<AnyMeasure, Length>,
+    /// Whether it is a program that had ended before the first fault.
+    has_ended_early: bool,
 }
 
 impl Parts<'_> {
     fn sample(&mut self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
         let found = if subject.clients == Some(Clients::EachProgram) {
-            let each = programs_for(self.trace, limit.measure, subject)
-                .map(|program| self.sample(limit, &program));
+            let programs = self.tested_programs(limit.measure, subject);
+            let each = programs.iter().map(|program| self.sample(limit, program));
             let has_one_value =
                 limit.measure.per() == Per::Run && limit.statistic != Statistic::Count;
             each.reduce(Sample::joined)
                 .map(|all| if has_one_value { all.worst() } else { all })
         } else {
-            let part = self
-                .measured
-                .entry(subject.clone())
-                .or_insert_with(|| MeasuredPart::of(self.trace, self.findings, subject));
-            part.as_ref().map(|part| part.sample(limit, subject))
+            self.part(subject).map(|part| part.sample(limit, subject))
         };
         found.unwrap_or_else(|| Sample {
             why_incomplete: Some("no such client sent a command that it is about".to_owned()),
             subject: subject.clone(),
             ..Sample::default()
         })
+    }
+
+    fn part(&mut self, subject: &Subject) -> Option<&MeasuredPart> {
+        let entry = self.measured.entry(subject.clone());
+        let part = entry.or_insert_with(|| MeasuredPart::of(self.trace, self.findings, subject));
+        part.as_ref()
+    }
+
+    /// A program that only puts data there first must not leave the limits of the others open.
+    fn tested_programs(&mut self, measure: AnyMeasure, subject: &Subject) -> Vec<Subject> {
+        let all = Vec::from_iter(programs_for(self.trace, measure, subject));
+        let mut tested = all.clone();
+        tested.retain(|program| {
+            measure == AnyMeasure::LostAckedWrites
+                || !self.part(program).is_some_and(|part| part.has_ended_early)
+        });
+        if tested.is_empty() { all } else { tested }
     }
 
     /// The other clients can end the gap of a program that hangs.
@@ -299,11 +335,26 @@ impl MeasuredPart {
         let mut waits = LiteMap::new();
         for (gap, is_write) in GAPS.into_iter().filter(|_| !part.is_whole()) {
             waits.extend(history.longest_wait(is_write).map(|wait| (gap, wait)));
-            if history.falls_silent(is_write) {
+            if history.has_unexplained_silence(is_write) {
                 measures.mark_incomplete(gap, SILENT.to_owned());
             }
         }
-        Some(Self { measures, waits })
+        let has_ended_early = measures
+            .programs
+            .iter()
+            .any(|program| part.client.is_some() && program.exposure == Exposure::EndedEarly);
+        if has_ended_early {
+            // The faults can still lose what it has written.
+            let untested = AnyMeasure::ALL.iter().copied();
+            for measure in untested.filter(|measure| *measure != AnyMeasure::LostAckedWrites) {
+                measures.mark_incomplete(measure, ENDED_EARLY.to_owned());
+            }
+        }
+        Some(Self {
+            measures,
+            waits,
+            has_ended_early,
+        })
     }
 
     fn sample(&self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
@@ -318,6 +369,9 @@ impl MeasuredPart {
         // An ordinary latency decides a maximum, but would lower a median.
         let longer =
             longer.filter(|wait| wait.us >= NOTABLE_US || limit.statistic == Statistic::Max);
+        if wait.is_some_and(|wait| wait.is_lower_bound) {
+            sample.upper_bound = None;
+        }
         sample.values.extend(longer.map(Value::from));
         sample
     }

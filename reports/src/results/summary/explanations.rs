@@ -19,6 +19,7 @@ enum Topic {
     Broken(Invariant),
     Program,
     HiddenMiss,
+    Spared,
     RepeatedWrites,
     LostShards,
     NotRecovered,
@@ -49,7 +50,10 @@ impl Line {
     #[doc(hidden)]
     #[must_use]
     pub const fn is_warning(&self) -> bool {
-        matches!(self.topic, Topic::HiddenMiss | Topic::RepeatedWrites)
+        matches!(
+            self.topic,
+            Topic::HiddenMiss | Topic::Spared | Topic::RepeatedWrites
+        )
     }
 
     pub(super) const fn is_note(&self) -> bool {
@@ -100,6 +104,8 @@ impl Assessment<'_> {
                 || matches!(line.topic, Topic::LostWrites | Topic::Event);
             has_room && said.insert(line.text.clone())
         });
+        let spared = self.spared_programs().into_iter();
+        lines.extend(spared.map(|said| Topic::Spared.line(0, said.text)));
         if let Some(run) = self
             .runs
             .iter()

@@ -6,9 +6,11 @@ use std::collections::BTreeSet;
 
 use super::rhythm::JITTER_US;
 use super::series::{Keys, Kind, Sent, Series, Stop, Symptom, pauses_us};
+use super::silences::{Habits, unusual_pauses};
 use super::starts::missing_work;
 use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
+use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{Event, Trace};
 
 /// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
@@ -27,7 +29,8 @@ pub(crate) fn needs_comparison(trace: &Trace) -> bool {
     let has_suspect = |program: &Standing<'_>| {
         suspects(program).next().is_some() || program.early_failure().is_some()
     };
-    programs.iter().any(has_suspect) && !has_error(trace)
+    (programs.iter().any(has_suspect) || unusual_pauses(trace).next().is_some())
+        && !has_error(trace)
 }
 
 /// `calm` is the same run without faults. A program that fails there is no measure.
@@ -64,6 +67,8 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
             attempt.without_faults = answer;
         }
     }
+    let silences = Habits::of(trace).silences(&Habits::of(calm));
+    HiddenEvent::add_after_load(trace, silences.into_iter().map(HiddenEvent::Silence));
 }
 
 fn standings<'a>(trace: &'a Trace, patterns: &Patterns) -> Vec<Standing<'a>> {

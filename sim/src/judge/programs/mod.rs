@@ -8,6 +8,7 @@ mod repeats;
 mod rhythm;
 mod routes;
 mod series;
+mod silences;
 mod standing;
 mod starts;
 
@@ -16,7 +17,7 @@ pub use fates::{Executed, Fate, fates};
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
 pub use patterns::{Pattern, Patterns};
 pub use repeats::{Doubt, Harm, Repeat, repeats};
-pub use rhythm::Rhythm;
 pub use routes::{HeldUp, Routes};
 pub use series::{Failing, Keys, Kind, Sent, Stop, Symptom};
+pub use silences::unusual_pauses;
 pub use standing::{Life, Standing};

@@ -11,14 +11,14 @@ pub(super) const JITTER_US: u64 = 1_000_000;
 
 /// The times at which a program has sent similar commands.
 #[derive(Clone, Copy, Debug)]
-pub struct Rhythm {
+pub(super) struct Rhythm {
     pub(super) first_us: u64,
     pub(super) last_us: u64,
     pub(super) pauses: u64,
 }
 
 impl Rhythm {
-    pub const fn starting(at_us: u64) -> Self {
+    pub(super) const fn starting(at_us: u64) -> Self {
         Self {
             first_us: at_us,
             last_us: at_us,
@@ -26,7 +26,7 @@ impl Rhythm {
         }
     }
 
-    pub const fn add(&mut self, at_us: u64) {
+    pub(super) const fn add(&mut self, at_us: u64) {
         self.last_us = at_us;
         self.pauses += 1;
     }
@@ -41,7 +41,7 @@ impl Rhythm {
     }
 
     /// Whether the program may still want to send the next command at this time.
-    pub fn goes_on_at(self, at_us: u64) -> bool {
+    pub(super) fn goes_on_at(self, at_us: u64) -> bool {
         let overdue_us = self.overdue_us().unwrap_or(self.last_us);
         at_us <= overdue_us.saturating_add(JITTER_US)
     }

@@ -354,6 +354,7 @@ impl<'a> Reader<'a> {
                 | HiddenEvent::Delayed { .. }
                 | HiddenEvent::Steps { .. }
                 | HiddenEvent::EndsByItself { .. }
+                | HiddenEvent::Silence(_)
                 | HiddenEvent::Subject { .. }
                 | HiddenEvent::BusPortBlocked { .. }
                 | HiddenEvent::DatabasesDiffer { .. } => return None,

@@ -1,5 +1,6 @@
 //! How each program of the user has done.
 
+mod exposure;
 mod problem;
 mod repeated;
 mod verdict;
@@ -13,6 +14,7 @@ use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::exposure::Exposure;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::repeated::RepeatedWrites;
 use self::verdict::Surroundings;
@@ -59,6 +61,8 @@ pub struct ProgramResult {
     /// Whether the `SIGTERM` at the end of the drill has killed it, so that its own checks gave no verdict.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub cut_short: bool,
+    #[serde(skip)]
+    pub(crate) exposure: Exposure,
 }
 
 impl ProgramResult {
@@ -170,7 +174,12 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
         has_error,
         is_down,
     };
-    let results = programs.iter().filter_map(|program| program.result(around));
+    let results = programs.iter().filter_map(|program| {
+        Some(ProgramResult {
+            exposure: program.exposure(history),
+            ..program.result(around)?
+        })
+    });
     results.collect()
 }
 
@@ -273,14 +282,8 @@ impl Program<'_> {
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
         notes.extend(self.flush());
-        let first_fault = self
-            .trace
-            .records
-            .iter()
-            .find(|it| it.event.fault().is_some() && it.at_us >= self.times.formed_us);
         let last = (self.fates.iter()).rfind(|it| it.attempt.purpose == Purpose::Work);
-        let is_before =
-            |at_us: u64| self.standing.has_worked && first_fault.is_some_and(|it| it.at_us > at_us);
+        let is_before = |at_us: u64| self.is_before_faults(at_us);
         if matches!(self.standing.life, Life::Ended(ended_us) if is_before(ended_us)) {
             notes.push(format!("{name} had ended before the first fault."));
         } else if self.standing.unread.is_none()

@@ -8,6 +8,7 @@ mod lead;
 mod remedies;
 mod rows;
 mod text;
+mod untested;
 mod verdict;
 
 use self::episode::Episode;

@@ -1,0 +1,34 @@
+//! What the gaps of a run cannot have exceeded, although clients saw only a part of them.
+
+use std::collections::BTreeMap;
+
+use redrill_sim::scenario::AnyMeasure;
+
+use super::subjects::GAPS;
+use super::{Measures, failovers};
+use crate::history::{History, ms};
+
+/// For the gaps that have a lower bound among their values.
+pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeasure, f64> {
+    let bounded = GAPS.into_iter().filter(|(gap, _)| {
+        measures.why_incomplete(*gap).is_none()
+            && measures.values(*gap).iter().any(|value| value.at_least)
+    });
+    bounded
+        .filter_map(|(gap, is_write)| Some((gap, ms(most_us(history, is_write)?))))
+        .collect()
+}
+
+fn most_us(history: &History<'_>, is_write: bool) -> Option<u64> {
+    let of_outages = history.notable_outages();
+    let of_outages = of_outages.map(|outage| history.window(outage));
+    let of_clients = history.gaps_while_served().map(|(_, window)| window);
+    let all = failovers::windows(history)
+        .chain(of_outages)
+        .chain(of_clients);
+    // A shard that the clients do not use has no gap.
+    let mut used = all.filter(|window| history.gaps(*window)[usize::from(!is_write)].is_some());
+    used.try_fold(0, |most_us, window| {
+        Some(history.most_gap_us(is_write, window)?.max(most_us))
+    })
+}

@@ -1,0 +1,90 @@
+//! A test that has tested nothing says so.
+
+use std::time::Duration;
+
+use redrill::reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
+use redrill::{Cluster, Drill};
+
+use super::{Link, pause};
+use crate::one_line;
+
+/// `orders` is on m1, and `cart` is not.
+fn killing_m1(limits: &str) -> Drill {
+    let start = "config.cluster-node-timeout = 1000\nworkload.clients = []\nstep = [{ at = '2s', crash = 'm1' }]";
+    Drill::parse(&format!("{start}\n{limits}")).unwrap()
+}
+
+/// It asks these nodes in turn.
+async fn write(cluster: Cluster, key: &str, nodes: &[usize]) {
+    while !cluster.is_over() {
+        for node in nodes {
+            if Link::to(*node, &cluster)
+                .send(&format!("SET {key} 1"))
+                .await
+                .is_ok()
+            {
+                break;
+            }
+        }
+        pause(100).await;
+    }
+}
+
+async fn write_once(cluster: Cluster) {
+    Link::to(0, &cluster).send("SET orders 1").await.unwrap();
+}
+
+#[test]
+fn a_program_that_has_ended_before_the_fault_meets_only_a_limit_for_lost_writes() {
+    let limits = "duration = '8s'\nprogram = [{ name = 'shop' }]
+        expect.client.shop = { lost-acked-writes = 'max == 0', write-gap = 'max < 6s' }";
+    let drill = killing_m1(limits).client("shop", write_once);
+    let outcome = drill.simulate(&|_| ()).unwrap();
+    let limits = outcome.summary.expectations.iter();
+    let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
+    assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
+    assert!(
+        one_line(&outcome).contains("The faults did not test shop"),
+        "{outcome}"
+    );
+}
+
+#[test]
+fn a_passing_test_warns_only_if_no_fault_hit_a_shard_of_its_program() {
+    for (key, warns) in [("cart", true), ("orders", false)] {
+        let drill = killing_m1("duration = '8s'").client("seeds", write_once);
+        let drill = drill.client("shop", move |cluster| write(cluster, key, &[0, 1, 2, 3]));
+        let text = one_line(drill.run().unwrap().assert_valid());
+        let warning = format!("a shard that shop uses. To test it, aim one at master-of:key:{key}");
+        assert_eq!(text.contains(&warning), warns, "{text}");
+        assert!(!text.contains("did not test"), "{text}");
+    }
+}
+
+#[test]
+fn only_a_program_that_stays_with_the_dead_master_is_called_stuck() {
+    for (nodes, is_stuck) in [(&[0][..], true), (&[0, 3], false)] {
+        let steps = "step = [{ at = '2s', crash = 'm1' }, { at = '18s', restart = 'm1' }, { at = '22s', run = 'CLUSTER FAILOVER', on = 'm1' }]";
+        let drill = Drill::parse(&format!("config.cluster-node-timeout = 1000\n{steps}")).unwrap();
+        let drill = drill.client("shop", move |cluster| write(cluster, "orders", nodes));
+        let outcome = drill.run().unwrap();
+        let stuck = outcome.assert_valid().summary.assessment().stuck_program();
+        assert_eq!(stuck.is_some(), is_stuck, "{outcome}");
+    }
+}
+
+#[test]
+fn an_error_inside_a_timeout_fails_the_run() {
+    let drill = super::drill("").client("shop", |cluster| async {
+        let check = async {
+            write_once(cluster).await;
+            Err::<(), _>("orders are missing")
+        };
+        tokio::time::timeout(Duration::from_secs(1), check).await
+    });
+    let outcome = drill.run().unwrap();
+    assert!(
+        !outcome.passed() && one_line(&outcome).contains("Ok(Err(..))"),
+        "{outcome}"
+    );
+}
