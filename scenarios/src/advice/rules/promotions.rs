@@ -424,7 +424,14 @@ pub(crate) fn assign(
     let mut step = Step::new(master, Action::Send(add_slots(layout, slots)));
     if keys != Keys::AsListed {
         step.before = have_no_keys(others.iter().copied(), slots);
-        step = step.only_if([Fact::MayHaveKeys(slots.to_vec())]);
+        // Each gap may have had another owner, so keys in one of them say nothing about the others.
+        let together = if keys == Keys::Unknown {
+            1
+        } else {
+            slots.len()
+        };
+        let parts = slots.chunks(together.max(1));
+        step = step.only_if(parts.map(|part| Fact::MayHaveKeys(part.to_vec())));
     }
     // A node that has become a replica since the list would take the slots too, and serve none of them.
     change.on(master, [Act::Repair(step.only_if([Fact::IsMaster]))]);
