@@ -88,6 +88,7 @@ pub use run::finished::FinishedRun;
 pub use run::judge::replay;
 pub use run::outcome::Outcome;
 pub use run::program::ProgramCluster;
+pub use run::program::values::NoValue;
 pub use run::servers::RealServers;
 pub use run::shard::{BadAssignment, BadShard, Shard};
 pub use run::{RunDrillError, client};

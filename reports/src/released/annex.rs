@@ -82,6 +82,15 @@ impl Measures {
         &mut self.programs.values
     }
 
+    /// Takes the names of programs, with what they have handed over. The last value of each counts.
+    #[doc(hidden)]
+    pub fn set_values(&mut self, values: &[(String, String)]) {
+        for program in &mut self.programs.programs {
+            let last = values.iter().rfind(|(name, _)| *name == program.name);
+            program.value = last.map(|(_, json)| json.clone());
+        }
+    }
+
     /// Why a measure could not be taken completely. Its true value may be higher, and a 0 means "unknown". Unlike
     /// [`Self::lower_bounds`], this knows all measures.
     #[must_use]

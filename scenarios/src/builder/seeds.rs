@@ -23,6 +23,7 @@ use crate::run::culprit::name_known_bugs;
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
 use crate::run::outcome::Outcome;
+use crate::run::program::values;
 use crate::steer::script::{ScriptEnd, ScriptedDrill, ScriptedRun};
 
 /// How much simulated time passes between two chances to cancel a run.
@@ -287,6 +288,9 @@ impl<'a> Batch<'a> {
         let explain = |summary: &mut RunSummary| {
             summary.client_errors.splice(..0, end.failure.clone());
             summary.assumed.splice(..0, end.notes.clone());
+            if let Some(measures) = &mut summary.measures {
+                measures.set_values(&end.values);
+            }
             if let Some(whole) = whole {
                 whole.advise(summary);
             }
@@ -328,17 +332,19 @@ impl<'a> Batch<'a> {
             None => ScriptedRun::without_script(&stage.scenario, seed, setup),
         });
         ended.end.notes = [vec![reason.note()], stage.notes()].concat();
+        ended.end.values = stage.values();
         Ok(ended)
     }
 
     fn simulate(&self, seed: u64, setup: &Setup<'_>) -> ScriptedRun {
         let drill = self.drill;
-        let ScriptedRun { run, end } = match &self.scripted {
+        let ScriptedRun { run, mut end } = match &self.scripted {
             Some(scripted) => scripted.run(seed, setup, &|text| drill.parse_whole(text)),
             None => ScriptedRun::without_script(drill.scenario(), seed, setup),
         };
         let run = run.and_then(|mut run| {
             add_own_ends(&mut run, drill.scenario(), setup, &drill.own_ends)?;
+            end.values = values::take(&mut run.trace);
             Ok(run)
         });
         ScriptedRun { run, end }

@@ -10,6 +10,7 @@ use std::io::{self, Read};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use litemap::LiteMap;
@@ -25,7 +26,7 @@ use super::clock::{Clock, Rehearsal, time_to_form_us};
 use super::gateway::{Gateway, Tunnels, run_port};
 use super::ports::Lease;
 use super::reason::Reason;
-use super::stand_in::StandIn;
+use super::stand_in::{Company, StandIn};
 use crate::run::client::real_sockets::ports_of;
 use crate::run::program::{Function, REDIRECTS};
 
@@ -41,6 +42,7 @@ pub(crate) struct Stage {
     pub(crate) placement: Placement,
     /// By the index of their client.
     stand_ins: LiteMap<usize, Arc<StandIn>>,
+    company: Arc<Company>,
     /// Dropping it closes the ports.
     addresses: watch::Sender<NodeAddresses>,
     clock: RefCell<Clock>,
@@ -100,6 +102,7 @@ impl Stage {
         let clients = scenario.program_clients().skip(scenario.processes.len());
         let shared = variables(&scenario, &plan, &plan.addresses(&scenario));
         let mut stand_ins = LiteMap::new();
+        let company = Arc::<Company>::default();
         let mut listeners = Vec::new();
         for ((function, ports), client) in functions
             .iter()
@@ -121,6 +124,7 @@ impl Stage {
                     reason,
                     variables,
                     gateway,
+                    Arc::clone(&company),
                 )),
             );
         }
@@ -133,6 +137,7 @@ impl Stage {
             scenario,
             placement,
             stand_ins,
+            company,
             addresses,
             clock: Clock::new(1.0, rehearsal).into(),
             records_seen: Cell::new(0),
@@ -151,6 +156,7 @@ impl Stage {
         let pace: Pace = Rc::new(move |controls| stage.tick(controls));
         let begin = |drawn_ms| {
             self.records_seen.set(0);
+            self.company.runs.fetch_add(1, Ordering::Relaxed);
             self.clock.borrow_mut().epoch_ms(drawn_ms)
         };
         run(&Setup {
@@ -159,6 +165,16 @@ impl Stage {
             pace: Some(&pace),
             ..*setup
         })
+    }
+
+    /// What the functions have handed over, by their names.
+    pub(crate) fn values(&self) -> Vec<(String, String)> {
+        let clients = &self.scenario.workload.clients;
+        let each = self.stand_ins.iter();
+        each.filter_map(|(client, stand_in)| {
+            Some((clients[*client].name.clone(), stand_in.value()?))
+        })
+        .collect()
     }
 
     /// What limits the result, beside the [`Reason`]. The sentences are the same for all seeds.

@@ -6,11 +6,13 @@ use std::io::{self, BufRead, BufReader, PipeReader};
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use redrill_hooks::signals::{self, SIGKILL, SIGTERM};
 use redrill_reports::summary::SEED_VARIABLE;
+use redrill_sim::log::messages::Messages;
 use redrill_sim::log::output::{Excerpt, SEARCHED_LINES};
 use redrill_sim::panics;
 
@@ -33,6 +35,7 @@ pub(super) enum Started {
     Process {
         child: Child,
         output: Receiver<Excerpt>,
+        messages: Arc<Mutex<Messages>>,
         got_sigterm: bool,
     },
     Thread {
@@ -48,7 +51,9 @@ impl Started {
     ) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
         let (sender, output) = mpsc::channel();
-        thread::Builder::new().spawn(move || sender.send(read_output(reader)))?;
+        let messages = Arc::<Mutex<Messages>>::default();
+        let told = Arc::clone(&messages);
+        thread::Builder::new().spawn(move || sender.send(read_output(reader, &told)))?;
         let child = Command::new(&launch.program)
             .env_clear()
             .envs(launch.environment.clone())
@@ -61,6 +66,7 @@ impl Started {
         Ok(Self::Process {
             child,
             output,
+            messages,
             got_sigterm: false,
         })
     }
@@ -87,6 +93,19 @@ impl Started {
         }
     }
 
+    /// Whether it ends by itself when it is told that the drill is over. We leave other threads running anyway.
+    pub(super) fn asks_for_end(&self) -> bool {
+        matches!(self, Self::Process { messages, .. } if locked(messages).asks_for_end)
+    }
+
+    /// The last one that it has handed over.
+    pub(super) fn value(&self) -> Option<String> {
+        match self {
+            Self::Process { messages, .. } => locked(messages).value.clone(),
+            Self::Thread { cluster, .. } => cluster.value(),
+        }
+    }
+
     /// Tells it whether the drill is over. `None` while it runs.
     pub(super) fn poll(&mut self, is_over: bool) -> Option<End> {
         match self {
@@ -102,6 +121,7 @@ impl Started {
                 child,
                 output,
                 got_sigterm,
+                ..
             } => {
                 if is_over && !std::mem::replace(got_sigterm, true) {
                     signals::send(child, SIGTERM);
@@ -135,6 +155,10 @@ impl Drop for Started {
     }
 }
 
+pub(super) fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 fn failure(status: ExitStatus, Excerpt { mut lines, .. }: Excerpt) -> Option<String> {
     lines.insert(
         0,
@@ -151,11 +175,14 @@ fn failure(status: ExitStatus, Excerpt { mut lines, .. }: Excerpt) -> Option<Str
     clippy::print_stdout,
     reason = "a user who repeats a seed wants to see the output"
 )]
-fn read_output(reader: PipeReader) -> Excerpt {
+fn read_output(reader: PipeReader, messages: &Mutex<Messages>) -> Excerpt {
     let is_shown = std::env::var_os(SEED_VARIABLE).is_some();
     let mut last = VecDeque::new();
     for line in BufReader::new(reader).split(b'\n').map_while(Result::ok) {
-        let line = String::from_utf8_lossy(&line).into_owned();
+        let Some(line) = locked(messages).take(&line) else {
+            continue;
+        };
+        let line = String::from_utf8_lossy(line).into_owned();
         if is_shown {
             println!("{line}");
         }

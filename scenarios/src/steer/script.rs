@@ -90,6 +90,8 @@ pub(crate) struct ScriptEnd {
     pub(crate) failure: Option<String>,
     /// What limits the result, and is not in the event log.
     pub(crate) notes: Vec<String>,
+    /// What programs have handed over, as JSON, with their names. The last one of each counts.
+    pub(crate) values: Vec<(String, String)>,
 }
 
 /// The drill with the steps of the script.

@@ -130,6 +130,78 @@ fn a_check_after_the_drill_counts() {
 }
 
 #[test]
+fn the_test_gets_the_last_value_of_the_run_with_faults() {
+    let keys = "duration = '4s'\nstep = [{ at = '1s', stall = 'm1', for = '1500ms' }]";
+    let drill = one_master(keys).program("shop", |cluster| {
+        cluster.hand_over(&(true, "an early value"));
+        while !cluster.is_over() {
+            // While this hangs, its writes pause. That makes redrill compare.
+            let _ = send(cluster.addresses()[0], "PING");
+            write(cluster);
+        }
+        cluster.hand_over(&(cluster.is_without_faults(), "long ".repeat(9000)));
+    });
+    for outcome in both(drill.seed(3)) {
+        let text = crate::one_line(outcome.assert_valid());
+        assert!(text.contains("shop also ran without faults"), "{text}");
+        let values = outcome.values::<(bool, String)>("shop").unwrap();
+        assert_eq!(values, [(3, (false, "long ".repeat(9000)))].into());
+        assert!(outcome.values::<u8>("shop").is_err() && outcome.values::<()>("mail").is_err());
+    }
+}
+
+#[test]
+fn a_program_can_tell_the_run_without_faults() {
+    let folder = tempfile::tempdir().unwrap();
+    let keys = "duration = '4s'\nstep = [{ at = '1s', stall = 'm1', for = '1500ms' }]";
+    let drill =
+        one_master(keys).program_with("shop", folder.path().to_owned(), |cluster, folder| {
+            while !cluster.is_over() {
+                let _ = send(cluster.addresses()[0], "PING");
+                write(cluster);
+            }
+            let mut options = std::fs::File::options();
+            let mut runs = options
+                .create(true)
+                .append(true)
+                .open(folder.join("runs"))?;
+            write!(runs, "{} ", cluster.is_without_faults())
+        });
+    let _ = both(drill);
+    let runs = std::fs::read_to_string(folder.path().join("runs")).unwrap();
+    assert_eq!(runs, "false true false true ");
+}
+
+#[test]
+fn a_driver_checks_through_its_service_before_that_is_ended() {
+    let free = std::net::TcpListener::bind("127.0.0.1:0")
+        .unwrap()
+        .local_addr()
+        .unwrap();
+    let drill = one_master("duration = '1s'\nworkload.clients = []")
+        .program_with("web", free, |cluster, address| -> io::Result<()> {
+            for stream in std::net::TcpListener::bind(address)?.incoming() {
+                let mut stream = BufReader::new(stream?);
+                stream.read_line(&mut String::new())?;
+                write(cluster);
+                stream.get_mut().write_all(b"done\n")?;
+            }
+            Ok(())
+        })
+        .program_with("driver", free.to_string(), |cluster, address| {
+            while !cluster.is_over() {
+                let _ = send(&address, "order");
+                sleep(PAUSE);
+            }
+            sleep(4 * PAUSE);
+            assert_eq!(send(&address, "check").unwrap(), "done");
+        });
+    for outcome in both(drill) {
+        outcome.assert_valid();
+    }
+}
+
+#[test]
 fn a_seed_repeats_with_threads_on_any_number_of_jobs() {
     let drill = one_master("duration = '1s'")
         .seeds(0..4)

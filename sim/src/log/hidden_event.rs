@@ -48,6 +48,10 @@ pub enum HiddenEvent {
     Steps { numbers: StepNumbers },
     /// A run without faults was made for this pause of a program.
     Silence(Silence),
+    /// The programs have run once more, without faults.
+    RanWithoutFaults,
+    /// A process of a program has ended, and this was its last value. The test takes it out before the log is judged or saved.
+    HandedOver { client: ClientNumber, json: String },
 }
 
 /// An unusually long time in which a program sent no write to a shard, or no read.
@@ -93,10 +97,11 @@ impl HiddenEvent {
                 VERSION_WITH_LATER_LIMITS
             }
             Self::Subject { .. } | Self::BusPortBlocked { .. } => VERSION_WITH_SUBJECTS,
-            Self::Delayed { .. } | Self::Steps { .. } | Self::Silence(_) => {
-                VERSION_WITH_STEP_NUMBERS
-            }
-            Self::Replies { .. } => VERSION_WITHOUT_PROGRAMS,
+            Self::Delayed { .. }
+            | Self::Steps { .. }
+            | Self::Silence(_)
+            | Self::RanWithoutFaults => VERSION_WITH_STEP_NUMBERS,
+            Self::Replies { .. } | Self::HandedOver { .. } => VERSION_WITHOUT_PROGRAMS,
         }
     }
 
@@ -109,6 +114,8 @@ impl HiddenEvent {
             | Self::Subject { .. }
             | Self::EndsByItself { .. }
             | Self::Silence(_)
+            | Self::RanWithoutFaults
+            | Self::HandedOver { .. }
             | Self::Steps { .. } => false,
             // The words of the fault say the same.
             Self::BusPortBlocked { .. } | Self::Delayed { .. } => false,

@@ -10,6 +10,8 @@ pub(crate) mod exam;
 pub(crate) mod fault_kind;
 #[doc(hidden)]
 pub mod hidden_event;
+#[doc(hidden)]
+pub mod messages;
 mod old_names;
 #[doc(hidden)]
 pub mod output;

@@ -26,6 +26,10 @@ use crate::worlds::program::{Program, passwords};
 /// How long a program gets to show that it ends by itself, if its drill is shorter.
 const LONGEST_SUITE_US: u64 = 300_000_000;
 
+/// The variable that a program has in a run without faults, which only serves a comparison.
+#[doc(hidden)]
+pub const WITHOUT_FAULTS: &str = "REDRILL_WITHOUT_FAULTS";
+
 /// The result of a run.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Run {
@@ -142,6 +146,7 @@ fn run_and_compare(
         let calm = without_faults(scenario, &run.trace);
         let calm = run_once(&calm, seed, setup, &mut |controls| controls.finish())?;
         compare(&mut run.trace, &calm.trace);
+        HiddenEvent::add_after_load(&mut run.trace, [HiddenEvent::RanWithoutFaults]);
         run.trace.header.schema_version = schema_version(scenario, setup.world, &run.trace.records);
         run.trace_hash = TraceHash::of(&run.trace);
     }
@@ -171,7 +176,10 @@ pub fn add_own_ends(
         Ok(OwnEnds::of(&long.map_err(|failure| failure.error)?.trace))
     });
     let events = ends.as_ref().map_err(Clone::clone)?.events_for(trace);
-    HiddenEvent::add_after_load(trace, events);
+    HiddenEvent::add_after_load(
+        trace,
+        events.into_iter().chain([HiddenEvent::RanWithoutFaults]),
+    );
     Ok(())
 }
 
@@ -189,6 +197,11 @@ fn without_faults(scenario: &Scenario, trace: &Trace) -> Scenario {
         .retain(|step| step.trigger == Trigger::Before || step.while_forming);
     calm.weather = Weather::default();
     calm.has_exam = false;
+    let told = scenario.launches().iter().cloned().map(|mut launch| {
+        launch.environment.push((WITHOUT_FAULTS.into(), "1".into()));
+        launch
+    });
+    calm.set_launches(told.collect());
     if let Some((from_us, to_us)) = began_us(Phase::Disturb).zip(began_us(Phase::Audit)) {
         calm.duration_us = to_us - from_us;
     }

@@ -250,6 +250,11 @@ impl Measures {
         );
         let by_cause = findings.ledger.by_cause().into_iter();
         let programs = programs::all(history, findings, is_down);
+        let operations = tally.operations.sum();
+        if operations.ok == operations.total && !history.clients.holds.is_empty() {
+            let why = "a library held commands back, and may have failed them without an attempt";
+            lower_bounds.insert(AnyMeasure::FailedOperations, why.to_owned());
+        }
         let doubt = programs::doubt_of_repeats(trace, &programs);
         lower_bounds.extend(doubt.map(|why| (AnyMeasure::RepeatedWrites, why)));
         let mut measures = Self {
@@ -278,7 +283,7 @@ impl Measures {
                 .collect(),
             losses: findings.ledger.groups(),
             lost_shards: old_data::lost_shards(trace),
-            operations: tally.operations.sum(),
+            operations,
             programs: Annex::new(programs, later, findings),
             lower_bounds: BTreeMap::new(),
         };

@@ -78,6 +78,6 @@ fn own_frames(backtrace: &str) -> String {
     own.map(|function| format!("  in {function}\n")).collect()
 }
 
-fn print(text: &str) {
+pub(super) fn print(text: &str) {
     let _ = io::stderr().write_all(text.as_bytes());
 }

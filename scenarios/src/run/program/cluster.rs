@@ -1,10 +1,15 @@
 //! What the function of a program gets.
 
 use std::fmt;
-use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, Once, PoisonError};
 
 use redrill_hooks::signals::note_termination;
+use redrill_sim::log::messages;
+use redrill_sim::run::WITHOUT_FAULTS;
+use serde::Serialize;
+
+use super::child::print;
 
 /// The cluster of a run, as the code of [`Drill::program`](crate::Drill::program) sees it. Any thread or task can have a copy.
 #[derive(Clone, Copy)]
@@ -18,6 +23,9 @@ struct Shared {
     is_process: bool,
     is_over: AtomicBool,
     has_asked: Once,
+    is_without_faults: bool,
+    /// Only of a thread. A process holds the lock while it prints its value.
+    value: Mutex<Option<String>>,
 }
 
 /// Without the password in the URL.
@@ -56,16 +64,51 @@ impl ProgramCluster {
     }
 
     /// Whether the drill is over. Code that has called this must then return within 30 s, and can check its data first. Other
-    /// code is ended by `SIGTERM`.
+    /// code is ended by `SIGTERM` after that.
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.0.has_asked.call_once(|| {
             if self.0.is_process {
                 // If this fails, the signal ends the process, and the result says so.
                 let _ = note_termination(&self.0.is_over);
+                print(&messages::asking_for_end());
             }
         });
         self.0.is_over.load(Ordering::Relaxed)
+    }
+
+    /// Passes a value to the test, which reads the last one of each run with [`Outcome::values`](crate::Outcome::values).
+    ///
+    /// ```no_run
+    /// # let drill = redrill::Drill::parse("duration = '1s'")?;
+    /// let outcome = drill.program("shop", |cluster| cluster.hand_over(&[7, 8])).run()?;
+    /// assert_eq!(outcome.values::<Vec<u32>>("shop")?[&0], [7, 8]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// If the value cannot be written as JSON.
+    #[track_caller]
+    #[allow(clippy::panic, reason = "as an assertion, in a test")]
+    pub fn hand_over(&self, value: &impl Serialize) {
+        let json = match serde_json::to_string(value) {
+            Ok(json) => json,
+            Err(error) => panic!("the value cannot be written as JSON: {error}"),
+        };
+        let mut last = self.0.value.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.0.is_process {
+            messages::handing_over(&json)
+                .iter()
+                .for_each(|line| print(line));
+        } else {
+            *last = Some(json);
+        }
+    }
+
+    /// Whether this run has no faults, and only serves a comparison with the one before it. Write no files of results then.
+    #[must_use]
+    pub const fn is_without_faults(&self) -> bool {
+        self.0.is_without_faults
     }
 
     /// The seed of the run.
@@ -90,7 +133,18 @@ impl ProgramCluster {
             is_process,
             is_over: AtomicBool::new(false),
             has_asked: Once::new(),
+            is_without_faults: !variable(WITHOUT_FAULTS).is_empty(),
+            value: Mutex::default(),
         })))
+    }
+
+    /// What a thread has handed over.
+    pub(crate) fn value(&self) -> Option<String> {
+        self.0
+            .value
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     /// Tells a thread that the drill is over. Returns whether its code asks for that.

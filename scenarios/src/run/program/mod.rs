@@ -2,6 +2,7 @@
 
 mod child;
 mod cluster;
+pub(crate) mod values;
 
 use std::ffi::OsString;
 use std::fmt;

@@ -355,6 +355,8 @@ impl<'a> Reader<'a> {
                 | HiddenEvent::Steps { .. }
                 | HiddenEvent::EndsByItself { .. }
                 | HiddenEvent::Silence(_)
+                | HiddenEvent::RanWithoutFaults
+                | HiddenEvent::HandedOver { .. }
                 | HiddenEvent::Subject { .. }
                 | HiddenEvent::BusPortBlocked { .. }
                 | HiddenEvent::DatabasesDiffer { .. } => return None,

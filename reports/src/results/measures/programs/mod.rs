@@ -10,6 +10,7 @@ use std::cell::LazyCell;
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
@@ -61,6 +62,9 @@ pub struct ProgramResult {
     /// Whether the `SIGTERM` at the end of the drill has killed it, so that its own checks gave no verdict.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub cut_short: bool,
+    /// What it has handed over to its test, as JSON. No file has it.
+    #[serde(skip)]
+    pub value: Option<String>,
     #[serde(skip)]
     pub(crate) exposure: Exposure,
 }
@@ -282,6 +286,14 @@ impl Program<'_> {
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
         notes.extend(self.flush());
+        let mut hidden = self
+            .trace
+            .records
+            .iter()
+            .filter_map(|record| record.event.hidden());
+        if self.info.must_work && hidden.any(|event| *event == HiddenEvent::RanWithoutFaults) {
+            notes.push(format!("{name} also ran without faults, for a comparison."));
+        }
         let last = (self.fates.iter()).rfind(|it| it.attempt.purpose == Purpose::Work);
         let is_before = |at_us: u64| self.is_before_faults(at_us);
         if matches!(self.standing.life, Life::Ended(ended_us) if is_before(ended_us)) {

@@ -44,6 +44,7 @@ pub(in crate::worlds) struct Processes<'a> {
     /// Those that have not ended.
     running: Vec<Process<'a>>,
     restarts: u32,
+    is_over: bool,
 }
 
 impl<'a> Processes<'a> {
@@ -69,6 +70,7 @@ impl<'a> Processes<'a> {
             connections: Connections::new(hosts, Rc::clone(recorder), takes_requests),
             running: Vec::new(),
             restarts: 0,
+            is_over: false,
         }
     }
 
@@ -139,7 +141,10 @@ impl<'a> Processes<'a> {
         process.record_output(tracer, true, (&mut recorder, net.now_us));
         let seconds = super::RETURNS_WITHIN_US / 1_000_000;
         let what = format!("it did not end after SIGTERM within {seconds} s; {waits}");
-        Some((client, process.failure(&what, tracer)))
+        // Otherwise it was still waiting for another program.
+        process
+            .knows_end()
+            .then(|| (client, process.failure(&what, tracer)))
     }
 
     pub(in crate::worlds) fn next_us(&self) -> u64 {
@@ -174,6 +179,9 @@ impl<'a> Processes<'a> {
             return Err(why.unwrap_or_default());
         }
         (self.running).retain_mut(|it| it.record(tracer, (recorder, now_us)));
+        if self.is_over {
+            tell_end(&mut self.running, tracer);
+        }
         Ok(())
     }
 
@@ -186,10 +194,9 @@ impl<'a> Processes<'a> {
 
     /// Tells them that the drill is over.
     pub(in crate::worlds) fn end(&mut self) {
+        self.is_over = true;
         if let Some((tracer, _)) = &mut self.traced {
-            self.running
-                .iter_mut()
-                .for_each(|process| process.end_drill(tracer));
+            tell_end(&mut self.running, tracer);
         }
     }
 
@@ -203,6 +210,16 @@ impl<'a> Processes<'a> {
         net: &mut Net<Owner>,
     ) -> Vec<(ClientNumber, String)> {
         Vec::from_iter((0..self.running.len()).filter_map(|_| self.kill(0, net)))
+    }
+}
+
+/// Programs that ask for the end may check their data through the others, so these go on until then.
+fn tell_end(running: &mut [Process<'_>], tracer: &mut Tracer) {
+    let has_asking = running.iter().any(Process::asks_for_end);
+    for process in running {
+        if !process.knows_end() && (process.asks_for_end() || !has_asking) {
+            process.end_drill(tracer);
+        }
     }
 }
 

@@ -7,6 +7,8 @@ use std::path::Path;
 use redrill_process::{Ended, Launch};
 use redrill_tracer::{Stuck, Tracer};
 
+use crate::log::hidden_event::HiddenEvent;
+use crate::log::messages::Messages;
 use crate::log::output::{Excerpt, SEARCHED_LINES, last_lines};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Event, ProcessChange};
@@ -34,8 +36,11 @@ pub(super) struct Process<'a> {
     last: VecDeque<String>,
     lines: usize,
     got_sigterm: bool,
+    /// Whether it was told that the drill is over.
+    knows_end: bool,
     /// Whether its first `SIGTERM` was that at the end of the drill.
     has_outlasted_drill: bool,
+    messages: Messages,
 }
 
 pub(super) fn cannot_start(launch: &Launch, error: &io::Error) -> String {
@@ -60,11 +65,22 @@ impl<'a> Process<'a> {
             last: VecDeque::new(),
             lines: 0,
             got_sigterm: false,
+            knows_end: false,
             has_outlasted_drill: false,
+            messages: Messages::default(),
         }
     }
 
+    pub(super) const fn asks_for_end(&self) -> bool {
+        self.messages.asks_for_end
+    }
+
+    pub(super) const fn knows_end(&self) -> bool {
+        self.knows_end
+    }
+
     pub(super) fn end_drill(&mut self, tracer: &mut Tracer) {
+        self.knows_end = true;
         self.has_outlasted_drill = !self.got_sigterm;
         self.terminate(tracer);
     }
@@ -104,7 +120,8 @@ impl<'a> Process<'a> {
         let whole = memchr::memrchr(b'\n', &self.unread).map_or(0, |last| last + 1);
         let takes_all = is_last || self.unread.len() - whole > LINE_BYTES;
         let end = if takes_all { self.unread.len() } else { whole };
-        for line in self.unread[..end].split_inclusive(|byte| *byte == b'\n') {
+        let lines = self.unread[..end].split_inclusive(|byte| *byte == b'\n');
+        for line in lines.filter_map(|line| self.messages.take(line)) {
             let line = String::from_utf8_lossy(line[..line.len().min(LINE_BYTES)].trim_ascii_end());
             let line = line.replace(&self.temporary, "$TMPDIR");
             self.lines += 1;
@@ -121,6 +138,9 @@ impl<'a> Process<'a> {
         }
         self.unread.drain(..end);
         if is_last {
+            if let Some(json) = self.messages.value.take() {
+                recorder.record(now_us, HiddenEvent::HandedOver { client, json }.into());
+            }
             // The error is at the end, however much came before.
             let left_out = self.lines.saturating_sub(MOST_LINES);
             for line in self.last.iter().rev().take(left_out).rev() {

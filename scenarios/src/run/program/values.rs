@@ -1,0 +1,59 @@
+//! The values that programs hand over to their test.
+
+use std::collections::BTreeMap;
+
+use redrill_sim::log::hidden_event::HiddenEvent;
+use redrill_sim::trace::Trace;
+use serde::de::DeserializeOwned;
+
+use crate::run::outcome::Outcome;
+
+/// Why a run has no value of a program.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("seed {seed} has no value of {program}: {why}")]
+pub struct NoValue {
+    seed: u64,
+    program: String,
+    why: String,
+}
+
+impl Outcome {
+    /// The last value that a program has [handed over](crate::ProgramCluster::hand_over) in each run, by seed. A run
+    /// without faults never replaces it.
+    ///
+    /// # Errors
+    /// [`NoValue`] for the first run that has none, or one of another type.
+    pub fn values<T: DeserializeOwned>(&self, program: &str) -> Result<BTreeMap<u64, T>, NoValue> {
+        let each = self.summary.runs.iter().map(|run| {
+            let mut programs = run.measures.iter().flat_map(|measures| &measures.programs);
+            let read = match programs.find(|result| result.name == program) {
+                None => Err("the run has no result for a program with that name".to_owned()),
+                Some(result) => match &result.value {
+                    None => Err("it did not call hand_over".to_owned()),
+                    Some(json) => serde_json::from_str(json).map_err(|error| error.to_string()),
+                },
+            };
+            let no_value = |why| NoValue {
+                seed: run.seed,
+                program: program.to_owned(),
+                why,
+            };
+            Ok((run.seed, read.map_err(no_value)?))
+        });
+        each.collect()
+    }
+}
+
+/// Takes them out of an event log, which may be saved. Each has the name of its program.
+pub(crate) fn take(trace: &mut Trace) -> Vec<(String, String)> {
+    let mut values = Vec::new();
+    let clients = &trace.header.clients;
+    trace.records.retain(|record| {
+        let Some(HiddenEvent::HandedOver { client, json }) = record.event.hidden() else {
+            return true;
+        };
+        values.push((clients[usize::from(*client)].name.clone(), json.clone()));
+        false
+    });
+    values
+}
