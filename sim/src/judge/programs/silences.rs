@@ -126,6 +126,10 @@ impl Habits {
         let (Purpose::Work, Some(slot)) = (attempt.purpose, attempt.slot) else {
             return;
         };
+        // A library follows it by itself, so the pause goes on if no other attempt comes.
+        if attempt.end == End::Redirected {
+            return;
+        }
         let usage = self.usage(attempt.client, slot, attempt.write.is_some());
         let started_us = self.started_us.get(&attempt.client);
         self.by_usage.entry(usage).or_insert(Habit {

@@ -109,7 +109,8 @@ fn of_losses(own: &Count, lost: Measured<'_>) -> Verdict {
 fn of_failures(own: &Count, failed: Measured<'_>) -> Verdict {
     let has_failed = own.failures_ms.iter().any(|at_ms| *at_ms < DRILL_MS);
     match (failed.measured > Some(0.0), failed.at_least) {
-        (false, true) => Verdict::Bound("failures"),
+        (false, true) if has_failed => Verdict::Bound("failures, of which it had some"),
+        (false, true) => Verdict::Bound("failures, of which it had none"),
         (false, false) if has_failed => Verdict::Wrong("failures"),
         (true, _) | (false, false) => Verdict::Agrees,
     }
