@@ -39,6 +39,10 @@ pub(super) struct Status {
 }
 
 impl Nodes {
+    pub(crate) fn is_dead(&self, node: NodeNumber, at_us: u64) -> bool {
+        self.all[usize::from(node)].status.at(at_us).cause == Some(Cause::Dead)
+    }
+
     /// The longest time with this cause that touches a span. It goes on if the node is replaced meanwhile.
     pub(crate) fn whole(&self, node: NodeNumber, cause: Cause, span: Span) -> Option<Span> {
         let all = self.get(node)?.status.touching(span);

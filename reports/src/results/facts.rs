@@ -495,16 +495,48 @@ pub(crate) enum Trouble {
         why: String,
         is_reshard: bool,
     },
-    LateProgram {
-        client: ClientNumber,
-        shard: NodeNumber,
-        is_open: bool,
-        outage_us: u64,
-    },
+    LateProgram(Late),
     HeldProgram {
         client: ClientNumber,
         node: NodeNumber,
     },
+}
+
+/// The figures of one program, without those of other clients.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct OwnFigures {
+    pub(crate) client: ClientNumber,
+    /// The longest, if it was notable.
+    pub(crate) standstill: Option<Standstill>,
+    pub(crate) lost: u64,
+}
+
+/// A time in which a program had no success with a shard.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(crate) struct Standstill {
+    pub(crate) client: ClientNumber,
+    pub(crate) is_write: bool,
+    pub(crate) length: Length,
+    /// Whether it uses other shards too.
+    pub(crate) is_partial: bool,
+}
+
+/// A program that recovered much later than its shard.
+#[derive(Clone, PartialEq, Debug)]
+pub(crate) struct Late {
+    pub(crate) standstill: Standstill,
+    pub(crate) shard: NodeNumber,
+    pub(crate) outage_us: u64,
+    pub(crate) meanwhile: Meanwhile,
+}
+
+/// What it did for most of the time after the shard was back.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Meanwhile {
+    ConnectsToDead(NodeNumber),
+    Retries(NodeNumber),
+    Waits(NodeNumber),
+    Pauses,
 }
 
 /// Clients whose commands failed at masters that served.

@@ -3,6 +3,7 @@
 mod functions;
 mod hunts;
 mod limits;
+pub(crate) mod own_figures;
 mod real_sockets;
 mod repeats;
 mod results;

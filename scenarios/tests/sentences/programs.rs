@@ -29,6 +29,7 @@ pub(super) fn summaries() -> Vec<Summary> {
     let all =
         [fails, late, held, spared, early].map(|drill| drill.simulate(&|_| ()).unwrap().summary);
     let mut all = Vec::from(all);
+    all.extend(crate::programs::own_figures::examples());
     all.extend([never_ends(), interrupted(), steered(false), steered(true)]);
     all
 }

@@ -8,8 +8,9 @@ use redrill_sim::log::hidden_event::Silence;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
 use tiny_sort::stable::sort_by_key;
 
-use crate::history::{History, Span, Window};
-use crate::results::facts::{Aside, Trouble};
+use super::{meanwhile, own_figures};
+use crate::history::{History, Length, Outage, Span, Window};
+use crate::results::facts::{Aside, Late, Trouble};
 
 /// A program is late if it has no success for this long after the slots are served again, µs.
 const LATE_US: u64 = 3_000_000;
@@ -50,19 +51,43 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
                 continue;
             };
             named.push(pause);
-            let trouble = Trouble::LateProgram {
-                client,
-                shard: outage.shard,
-                is_open: pause.1 == end_us,
-                outage_us: outage.span.length_us(),
-            };
-            found.push(Aside {
-                span: Span::new(pause.0, pause.1),
-                trouble,
-            });
+            let span = Span::new(pause.0, pause.1);
+            let trouble = Trouble::LateProgram(late(history, client, &attempts, outage, span));
+            found.push(Aside { span, trouble });
         }
     }
     found
+}
+
+fn late(
+    history: &History<'_>,
+    client: ClientNumber,
+    attempts: &[(u64, &Attempt)],
+    outage: &Outage,
+    pause: Span,
+) -> Late {
+    let is_written = |(_, attempt): &(u64, &Attempt)| {
+        let has = |slot| outage.slots.iter().any(|slots| slots.contains(slot));
+        attempt.write.is_some() && attempt.slot.is_some_and(has)
+    };
+    let is_write = attempts.is_empty() || attempts.iter().any(is_written);
+    let end_us = history
+        .times
+        .load_end_us()
+        .min(ended_us(&history.trace.records, client));
+    let length = Length {
+        us: pause.length_us(),
+        is_lower_bound: pause.to_us == end_us,
+    };
+    // Once the drill has undone its faults, a dead master answers again.
+    let horizon_us = history.times.horizon_us(outage.span.to_us);
+    let after = Span::new(outage.span.to_us, pause.to_us).until(horizon_us);
+    Late {
+        standstill: own_figures::standstill(history.trace, client, is_write, length),
+        shard: outage.shard,
+        outage_us: outage.span.length_us(),
+        meanwhile: meanwhile::of(history, attempts, after),
+    }
 }
 
 /// The longest wait for a node that no outage explains, such as that for a dead replica.

@@ -13,9 +13,11 @@ mod failovers;
 mod late_programs;
 mod later;
 mod lower_bounds;
+mod meanwhile;
 mod mistakes;
 mod old_data;
 mod outages;
+mod own_figures;
 #[doc(hidden)]
 pub mod programs;
 mod redirects;
@@ -212,6 +214,9 @@ impl Measures {
     pub(crate) fn from_history(history: &History<'_>, findings: &Findings) -> Self {
         let mut measures = Self::without_subjects(history, findings);
         subjects::add(&mut measures, history, findings);
+        if let Some(facts) = measures.facts_mut() {
+            facts.programs = own_figures::all(history.trace, findings);
+        }
         measures
     }
 
@@ -294,6 +299,7 @@ impl Measures {
             tales,
             asides,
             errors: history.clients.errors(),
+            programs: Vec::new(),
             unexpected: Vec::new(),
             has_script_returned: None,
             has_replaced_script: failovers::has_replaced_script(history),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Measures;
 use super::stories::{Moment, Subject, Tale};
 use crate::history::{ClientError, History, Span};
-use crate::results::facts::{Access, Aside, Blame, Failing, Impact, Lost, Unexpected};
+use crate::results::facts::{Access, Aside, Blame, Failing, Impact, Lost, OwnFigures, Unexpected};
 use crate::results::words::{Names, paragraph};
 
 #[derive(Clone, Debug, Default)]
@@ -21,6 +21,8 @@ pub(crate) struct RunFacts {
     pub(crate) errors: Vec<(ClientError, u64)>,
     /// `None` if no command for a shard has failed.
     pub(crate) failing: Option<Failing>,
+    /// Those that have sent a command for a key, with the longest standstill first.
+    pub(crate) programs: Vec<OwnFigures>,
     pub(crate) unexpected: Vec<Unexpected>,
     /// If a script has caused one of them: whether it returned before that was over.
     pub(crate) has_script_returned: Option<bool>,

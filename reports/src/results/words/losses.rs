@@ -3,7 +3,7 @@
 use redrill_sim::trace::NodeNumber;
 
 use super::lead::share;
-use super::{Names, Said, list, was};
+use super::{Names, Said, list, plural, was};
 use crate::results::facts::WhyLost;
 use crate::text::{counted, grouped};
 
@@ -53,10 +53,8 @@ pub(crate) fn in_runs(runs: u64, all: u64, most: u64) -> Said {
 }
 
 pub(crate) fn at_most(writes: u64) -> Said {
-    say!(
-        "The worst run lost {}.",
-        counted(writes, "acknowledged write")
-    )
+    let (writes, s) = (grouped(writes), plural(writes));
+    say!("The worst run lost {writes} acknowledged write{s}.")
 }
 
 pub(crate) fn all_keys_in_runs(runs: u64, all: u64) -> Said {

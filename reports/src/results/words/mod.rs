@@ -16,6 +16,7 @@ pub(crate) mod lead;
 pub(crate) mod losses;
 mod names;
 mod obstacles;
+pub(crate) mod programs;
 pub(crate) mod rows;
 pub(crate) mod troubles;
 pub(crate) mod verdict;
@@ -76,6 +77,10 @@ fn length(length: Length) -> String {
 
 const fn was(count: u64) -> &'static str {
     if count == 1 { "was" } else { "were" }
+}
+
+const fn plural(count: u64) -> &'static str {
+    if count == 1 { "" } else { "s" }
 }
 
 /// The time of an event, since the cluster had formed.

@@ -176,11 +176,3 @@ impl Remedy {
 pub(crate) fn does_not_recover() -> Said {
     say!("The cluster does not recover by itself.")
 }
-
-pub(crate) fn spared_program(name: &str, key: &str) -> Said {
-    say!("No fault hit a shard that {name} uses. To test it, aim one at master-of:key:{key}")
-}
-
-pub(crate) fn early_program(name: &str) -> Said {
-    say!("The faults did not test {name}. Let it work until the drill is over.")
-}

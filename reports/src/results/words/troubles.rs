@@ -60,19 +60,8 @@ impl Aside {
             Trouble::Unfinished { step, why, .. } => {
                 say!("Step {step} did not finish: {}.", why.trim_end_matches('.'))
             }
-            Trouble::LateProgram {
-                client,
-                shard,
-                is_open,
-                outage_us,
-            } => {
-                let least = if *is_open { "at least " } else { "" };
-                say!(
-                    "No command of {} for {}'s shard succeeded for {least}{lasted}, although the shard was back after {}.",
-                    names.client(*client),
-                    name(shard),
-                    time(*outage_us)
-                )
+            Trouble::LateProgram(late) => {
+                return vec![late.standstill.said(false, names), late.said(names)];
             }
             Trouble::HeldProgram { client, node } => say!(
                 "{} sent no data command for {lasted}, after a connect or a ping to {} had failed or hung.",

@@ -78,9 +78,9 @@ fn program(answer: &Answer) -> Markup {
     html! {
         @if let Some(said) = &answer.program {
             p.headline.invalid[answer.outcome > DrillOutcome::Inconclusive] { (said.text) }
-            @if !answer.output.is_empty() {
-                pre.log aria-label="The last output of the program" { (answer.output.join("\n")) }
-            }
+        }
+        @if !answer.output.is_empty() {
+            pre.log aria-label="The last output of the program" { (answer.output.join("\n")) }
         }
     }
 }

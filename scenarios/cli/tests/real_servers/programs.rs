@@ -271,8 +271,12 @@ while True:
     time.sleep(0.1)",
     );
     let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
-    let sentence = "No command of program for m3's shard succeeded for 8.";
+    let sentence = "program could not read for 8.";
     assert!(printed.contains(sentence), "{printed}");
+    assert!(
+        printed.contains("program still waited for m3."),
+        "{printed}"
+    );
     assert!(!printed.contains("a normal failover"), "{printed}");
 }
 
@@ -287,7 +291,7 @@ fn a_program_that_sends_nothing_after_an_outage_is_not_late() {
     time.sleep(wait)",
     );
     let printed = drill.ends_with(0, &["--set", "duration=11s", "--client", &command]);
-    assert!(!printed.contains("No command of"), "{printed}");
+    assert!(!printed.contains("shard was back after"), "{printed}");
 }
 
 #[test]
@@ -471,16 +475,14 @@ fn a_run_that_cuts_a_suite_short_is_inconclusive_and_names_a_duration_that_is_en
     let drill = Drill::new("");
     let printed = drill.with_program(103, "run --out o", &program);
     let (_, advice) = printed
-        .split_once("To let it finish without one, add ")
+        .split_once("To let it finish without one, set ")
         .expect(&printed);
     let (option, _) = advice.split_once('.').unwrap();
     assert_eq!(
         crate::support::redrill(drill.0.path(), &["replay", "o/events.ndjson"]).code,
         103
     );
-    let seconds = option
-        .trim_start_matches("--set duration=")
-        .trim_end_matches('s');
+    let seconds = option.trim_start_matches("duration=").trim_end_matches('s');
     assert!(
         (41..50).contains(&seconds.parse::<u64>().unwrap()),
         "{printed}"

@@ -98,7 +98,7 @@ impl Program<'_> {
         let enough_s = (takes_us + end_us - self.times.formed_us).div_ceil(1_000_000);
         let words = format!(
             "gave no verdict, because SIGTERM ended it when the drill was over. Without faults, it ends by itself after {}. \
-             A Rust script can call wait_for_program({:?}). To let it finish without one, add --set duration={enough_s}s",
+             A Rust script can call wait_for_program({:?}). To let it finish without one, set duration={enough_s}s",
             rough_time(ms(takes_us)),
             self.info.name,
         );

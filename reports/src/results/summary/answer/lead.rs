@@ -16,6 +16,8 @@ use crate::results::words::{Said, losses, rows};
 const MOST_ASIDES: usize = 2;
 
 pub(super) struct Lead {
+    /// What the user's programs have felt.
+    own: Vec<Said>,
     lost: Vec<Said>,
     felt: Vec<Said>,
     /// Whether the outage is the news, because only the end of the drill has lost the writes.
@@ -25,11 +27,11 @@ pub(super) struct Lead {
 }
 
 impl Lead {
-    fn in_order(&self) -> [&[Said]; 2] {
+    fn in_order(&self) -> [&[Said]; 3] {
         if self.is_loss_late {
-            [&self.felt, &self.lost]
+            [&self.own, &self.felt, &self.lost]
         } else {
-            [&self.lost, &self.felt]
+            [&self.lost, &self.own, &self.felt]
         }
     }
 
@@ -82,7 +84,8 @@ impl<'a> Assessment<'a> {
             .peekable();
         let is_loss_late = losses.peek().is_some() && losses.all(|lost| lost.is_by_last_restart);
         Lead {
-            lost: self.lost(),
+            own: shown.map_or_else(Vec::new, |shown| self.standstills(shown)),
+            lost: self.lost(shown),
             felt,
             is_loss_late,
             kept: self.kept(),
@@ -103,6 +106,11 @@ impl<'a> Assessment<'a> {
             if !all.contains(&said) {
                 all.push(said);
             }
+        }
+        // The sentences about a late program have both of its lengths.
+        if run.has_late_program() {
+            let headline = told[0].1.headline(names);
+            all.retain(|said| *said != headline);
         }
         let untold = run
             .facts
@@ -217,13 +225,17 @@ impl<'a> Assessment<'a> {
             .any(|run| run.lost_acked_writes > 0 || !run.lost_shards.is_empty())
     }
 
-    fn lost(&self) -> Vec<Said> {
+    fn lost(&self, shown: Option<Shown<'a>>) -> Vec<Said> {
         let lost = self.statistic(Measure::LostAckedWrites, Statistic::Count);
+        let by_client = shown
+            .filter(|shown| !shown.facts.programs.is_empty() && !lost.at_least)
+            .map(|shown| self.losses_by_client(shown));
         let mut all = Vec::new();
         if self.runs.len() == 1 {
             let shards: Vec<&str> = self.measures().flat_map(emptied_shards).collect();
             all.extend((!shards.is_empty()).then(|| losses::all_keys(&shards)));
-            all.extend((lost.value > 0.0).then(|| losses::count(lost.value as u64, lost.at_least)));
+            let total = (lost.value > 0.0).then(|| losses::count(lost.value as u64, lost.at_least));
+            all.extend(by_client.unwrap_or_else(|| Vec::from_iter(total)));
             return all;
         }
         let runs = self.runs.len() as u64;
@@ -236,15 +248,14 @@ impl<'a> Assessment<'a> {
             .measures()
             .map(|run| run.lost_acked_writes)
             .filter(|writes| *writes > 0);
-        all.extend(
-            losing
-                .clone()
-                .max()
-                .map(|most| match losing.count() as u64 {
-                    count if count == emptied => losses::at_most(most),
-                    count => losses::in_runs(count, runs, most),
-                }),
-        );
+        let total = losing
+            .clone()
+            .max()
+            .map(|most| match losing.count() as u64 {
+                count if count == emptied => losses::at_most(most),
+                count => losses::in_runs(count, runs, most),
+            });
+        all.extend(by_client.unwrap_or_else(|| Vec::from_iter(total)));
         all
     }
 

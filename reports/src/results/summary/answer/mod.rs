@@ -5,6 +5,7 @@
 
 mod episode;
 mod lead;
+mod programs;
 mod remedies;
 mod rows;
 mod text;
@@ -22,7 +23,7 @@ use crate::results::words::{self, Names, Said};
 #[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Answer {
-    /// If the user's code has failed, or the run says nothing about it.
+    /// If the user's code has failed, or the run says nothing about it. The lead tells a program that is stuck.
     pub(crate) program: Option<Said>,
     /// What that code printed last.
     pub(crate) output: Vec<String>,
@@ -159,7 +160,10 @@ impl<'a> Assessment<'a> {
             .map(|shown| shown.summary)
             .into_iter()
             .chain(self.runs.iter().copied());
-        let (program, output) = runs.find_map(RunSummary::program).unzip();
+        let (mut program, output) = runs.find_map(RunSummary::program).unzip();
+        if shown.is_some_and(Shown::has_stuck_program) {
+            program = None;
+        }
         let lead = self.lead(shown, &episode);
         let events = shown.map_or_else(Vec::new, |shown| {
             let each = lines(&episode.moments).map(|line| Events::of(line, &shown.facts.names));

@@ -75,7 +75,8 @@ impl Assessment<'_> {
                     .then_some(Remedy::WhatHelps),
             );
         }
-        if all.iter().any(|remedy| *remedy != Remedy::WhatHelps) {
+        // No change of the cluster wakes a program up.
+        if run.has_late_program() || all.iter().any(|remedy| *remedy != Remedy::WhatHelps) {
             all.retain(|remedy| *remedy != Remedy::WhatHelps);
         }
         all.dedup();

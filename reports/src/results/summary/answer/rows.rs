@@ -9,7 +9,7 @@ use super::{Asker, Assessment, Episode, Label, Row, Shown, lead};
 use crate::history::Cause;
 use crate::results::facts::{Aside, MasterFact, StoryFact, Trouble};
 use crate::results::summary::explanations::problem;
-use crate::results::words::{Said, losses, rows};
+use crate::results::words::{Said, losses, programs, rows};
 
 /// Of each of the lists in one row.
 const MOST: usize = 2;
@@ -54,6 +54,9 @@ impl Shown<'_> {
     fn also(self, episode: &Episode<'_>) -> Vec<Said> {
         let names = &self.facts.names;
         let is_untold = |aside: &&Aside| {
+            if let Trouble::LateProgram(late) = &aside.trouble {
+                return !self.has_told(late);
+            }
             let Trouble::Supervised {
                 node,
                 times: 1,
@@ -79,13 +82,13 @@ impl Shown<'_> {
     fn further_errors(self) -> Vec<Said> {
         let mut all: Vec<_> = self.measures.programs.iter().collect();
         sort_by_key(&mut all, |program| program.rank());
-        let has_failed_script = self.summary.unmeasured_error().is_some();
+        let is_first_told = self.summary.unmeasured_error().is_none() && !self.has_stuck_program();
         let problems = all
             .into_iter()
             .flat_map(|program| &program.problems)
             .filter(|problem| problem.kind.is_failure());
         problems
-            .skip(usize::from(!has_failed_script))
+            .skip(usize::from(is_first_told))
             .map(|problem| Said::quote(problem.sentence()))
             .collect()
     }
@@ -174,10 +177,16 @@ impl Assessment<'_> {
         let operations = &run.measures.operations;
         let has_other_lead = run.facts.worst_outage().is_some() || run.facts.failing.is_some();
         let has_counts = self.runs.len() == 1;
+        let is_of_workload = has_counts && run.facts.programs.is_empty();
         let mut all = Vec::new();
         all.extend(
-            (has_counts && has_other_lead && operations.total > operations.ok)
+            (is_of_workload && has_other_lead && operations.total > operations.ok)
                 .then(|| run.failed_commands()),
+        );
+        let own = run.measures.programs.iter();
+        all.extend(
+            own.filter(|program| has_counts && program.failed > 0)
+                .map(programs::counts),
         );
         if !has_counts || run.facts.worst_outage().is_some() || !lead::is_about_clients(run) {
             all.extend(lead::stranded(run).flat_map(|aside| aside.said(&run.facts.names)));
@@ -186,7 +195,7 @@ impl Assessment<'_> {
             run.measures
                 .later()
                 .stale_reads
-                .filter(|count| has_counts && *count > 0)
+                .filter(|count| is_of_workload && *count > 0)
                 .map(rows::stale_reads),
         );
         all

@@ -37,8 +37,8 @@ impl Answer {
     #[must_use]
     pub fn text(&self) -> String {
         let line = |text: &str| labelled("", text);
-        let mut program: String = self.program.iter().map(|said| line(&said.text)).collect();
-        program.extend(self.output.iter().map(|printed| format!("  | {printed}\n")));
+        let program: String = self.program.iter().map(|said| line(&said.text)).collect();
+        let output = self.output.iter().map(|printed| format!("  | {printed}\n"));
         let lead = if self.lead.is_empty() {
             String::new()
         } else {
@@ -58,8 +58,12 @@ impl Answer {
                 rows += &row.text(&mut label);
             }
         }
-        let parts = [program, lead, story, rows]
+        let mut first = [program, lead];
+        let told = first.iter().position(|part| !part.is_empty());
+        first[told.unwrap_or(0)].extend(output);
+        let parts = first
             .into_iter()
+            .chain([story, rows])
             .filter(|part| !part.is_empty());
         parts.map(|part| part + "\n").collect()
     }
@@ -97,8 +101,8 @@ impl Answer {
             .iter()
             .map(|line| format!("    {line}"))
             .collect();
-        all.push(output.join("\n"));
         all.push(markdown(&paragraph(&self.lead)));
+        all.insert(1, output.join("\n"));
         all.extend(self.heading.iter().map(|said| markdown(&said.text)));
         let events = self.events.iter().map(|events| {
             format!(

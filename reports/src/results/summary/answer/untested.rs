@@ -5,7 +5,7 @@ use indexmap::IndexMap;
 use super::Assessment;
 use crate::results::facts::Trouble;
 use crate::results::measures::programs::Exposure;
-use crate::results::words::{Said, rows};
+use crate::results::words::{Said, paragraph, programs};
 
 /// A library that sleeps between its retries is late by less, µs.
 const STUCK_US: u64 = 10_000_000;
@@ -27,9 +27,9 @@ impl Assessment<'_> {
                 return None;
             }
             exposures.iter().find_map(|exposure| match exposure {
-                Exposure::Spared(key) => Some(rows::spared_program(name, key)),
+                Exposure::Spared(key) => Some(programs::spared(name, key)),
                 // Beside another program, it has put data there first.
-                Exposure::EndedEarly => (!has_tested_program).then(|| rows::early_program(name)),
+                Exposure::EndedEarly => (!has_tested_program).then(|| programs::ended_early(name)),
                 Exposure::Hit | Exposure::Unknown => None,
             })
         });
@@ -43,14 +43,17 @@ impl Assessment<'_> {
         let asides = self.shown_runs().flat_map(|run| {
             let all = run.facts.asides.iter();
             all.filter_map(move |aside| {
-                let Trouble::LateProgram { outage_us, .. } = aside.trouble else {
+                let Trouble::LateProgram(late) = &aside.trouble else {
                     return None;
                 };
-                Some((aside.span.length_us().saturating_sub(outage_us), aside, run))
+                Some((
+                    aside.span.length_us().saturating_sub(late.outage_us),
+                    aside,
+                    run,
+                ))
             })
         });
         let (late_us, aside, run) = asides.max_by_key(|(late_us, ..)| *late_us)?;
-        let said = aside.said(&run.facts.names).into_iter().next()?;
-        (late_us >= STUCK_US).then_some(said.text)
+        (late_us >= STUCK_US).then(|| paragraph(&aside.said(&run.facts.names)))
     }
 }

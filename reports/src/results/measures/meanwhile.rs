@@ -1,0 +1,40 @@
+//! What a late program did after its shard was back.
+
+use litemap::LiteMap;
+use redrill_sim::log::attempt::{Attempt, End, Purpose};
+
+use crate::history::{History, Span};
+use crate::results::facts::Meanwhile;
+
+/// `attempts` are those of the program, each with its start.
+pub(super) fn of(history: &History<'_>, attempts: &[(u64, &Attempt)], late: Span) -> Meanwhile {
+    let lasted =
+        |sent_us, attempt: &Attempt| Span::new(sent_us, attempt.ended_us.unwrap_or(u64::MAX));
+    let awaited = attempts.iter().find(|(sent_us, attempt)| {
+        let waited = lasted(*sent_us, attempt);
+        !attempt.may_block
+            && waited.overlaps(late)
+            && 2 * waited.within(late).length_us() > late.length_us()
+    });
+    if let Some(node) = awaited.and_then(|(_, attempt)| attempt.node) {
+        return Meanwhile::Waits(node);
+    }
+    let mut counts = LiteMap::<Meanwhile, usize>::new();
+    for &(sent_us, attempt) in attempts {
+        let is_in_vain = attempt.has_failed() || attempt.end == End::Redirected;
+        let is_meant = is_in_vain && (late.from_us..late.to_us).contains(&sent_us);
+        let (true, Some(node)) = (is_meant, attempt.node) else {
+            continue;
+        };
+        let kind = if attempt.purpose == Purpose::Connect && history.nodes.is_dead(node, sent_us) {
+            Meanwhile::ConnectsToDead(node)
+        } else {
+            Meanwhile::Retries(node)
+        };
+        *counts.entry(kind).or_default() += 1;
+    }
+    // One redirect is how a program finds the new master.
+    let repeated = counts.into_iter().filter(|(_, count)| *count > 1);
+    let most = repeated.max_by_key(|(_, count)| *count);
+    most.map_or(Meanwhile::Pauses, |(kind, _)| kind)
+}

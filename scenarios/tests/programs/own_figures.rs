@@ -1,0 +1,145 @@
+//! An answer begins with the program, and has its own figures.
+
+use redrill::reports::summary::{Asker, Summary};
+use redrill::{Cluster, Drill};
+
+use super::{Link, pause};
+use crate::one_line;
+
+const KILL: &str = "{ at = '1s', crash = 'm1' }";
+const CUT: &str = "{ at = '1s', cut = 'm1', for = '8s' }";
+const LOSS: &str = "{ at = '1s', block = { from = 'm1', to = 'r1' }, for = '1s' }, { at = '1900ms', crash = 'm1', how = 'power-off' }";
+
+/// What the shop does after an error.
+#[derive(Clone, Copy)]
+enum Then {
+    FindsReplica,
+    Stays,
+    Sleeps,
+}
+
+/// `orders` is on m1.
+async fn shop(cluster: Cluster, then: Then) {
+    let mut link = Link::to(0, &cluster);
+    while !cluster.is_over() {
+        if link.send("INCR orders").await.is_err() {
+            link = match then {
+                Then::FindsReplica => Link::to(3 - link.node, &cluster),
+                Then::Stays => link,
+                Then::Sleeps => {
+                    pause(7000).await;
+                    Link::to(3, &cluster)
+                }
+            };
+        }
+        pause(100).await;
+    }
+}
+
+fn summary(steps: &str, then: Then, seeds: u64) -> Summary {
+    let text = format!(
+        "duration = '10s'\nconfig.cluster-node-timeout = 1000\nconverge-within = '8s'\nstep = [{steps}]"
+    );
+    let drill = Drill::parse(&text).unwrap().seeds(0..seeds);
+    let drill = drill.client("shop", move |cluster| shop(cluster, then));
+    drill.simulate(&|_| ()).unwrap().summary
+}
+
+/// Sends a command for `orders` to m1, which sleeps for 2 s, and perhaps one to m2.
+fn paused(command: &'static str, uses_two_shards: bool) -> Summary {
+    let text =
+        "duration = '4s'\nworkload.clients = []\nstep = [{ at = '1s', stall = 'm1', for = '2s' }]";
+    let drill = Drill::parse(text)
+        .unwrap()
+        .client("shop", move |cluster| async move {
+            while !cluster.is_over() {
+                let _ = Link::to(0, &cluster)
+                    .send(&format!("{command} orders"))
+                    .await;
+                if uses_two_shards {
+                    let _ = Link::to(1, &cluster)
+                        .send(&format!("{command} {{c}}art"))
+                        .await;
+                }
+                pause(100).await;
+            }
+        });
+    drill.simulate(&|_| ()).unwrap().summary
+}
+
+fn text(summary: &Summary) -> String {
+    one_line(summary.answer(Asker::default()).text())
+}
+
+/// For the list of all sentences.
+pub(crate) fn examples() -> [Summary; 8] {
+    [
+        paused("GET", false),
+        paused("GET", true),
+        paused("INCR", true),
+        summary(KILL, Then::Stays, 1),
+        summary(CUT, Then::Stays, 1),
+        summary(KILL, Then::Sleeps, 1),
+        summary(LOSS, Then::FindsReplica, 1),
+        summary(LOSS, Then::FindsReplica, 2),
+    ]
+}
+
+#[test]
+fn a_late_program_is_told_with_what_it_did_after_its_shard_was_back() {
+    for (steps, then, what) in [
+        (KILL, Then::Stays, "kept connecting to the dead m1."),
+        (CUT, Then::Stays, "kept trying m1 in vain."),
+        (KILL, Then::Sleeps, "did not try it again."),
+    ] {
+        let text = text(&summary(steps, then, 1));
+        assert!(text.starts_with("shop could not write for "), "{text}");
+        assert!(!text.contains("To do"), "{text}");
+        assert!(text.contains(&format!(" s, but shop {what}")), "{text}");
+        assert_eq!(text.matches("shard was back after").count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_standstill_says_whether_reads_or_writes_stopped_and_whether_all_did() {
+    for (command, uses_two_shards, what) in [
+        ("GET", false, "read"),
+        ("GET", true, "read some keys"),
+        ("INCR", false, "write"),
+        ("INCR", true, "write some keys"),
+    ] {
+        let text = text(&paused(command, uses_two_shards));
+        assert!(
+            text.starts_with(&format!("shop could not {what} for 2.")),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_program_that_follows_the_failover_has_a_gap_and_no_blame() {
+    let text = text(&summary(KILL, Then::FindsReplica, 1));
+    assert!(text.starts_with("shop could not write for 3."), "{text}");
+    assert!(
+        !text.contains("but shop") && !text.contains("shop lost"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_program_that_no_fault_has_stopped_gets_no_gap() {
+    let text = text(&summary("{ at = '1s', crash = 'r2' }", Then::Stays, 1));
+    assert!(!text.contains("could not"), "{text}");
+}
+
+#[test]
+fn the_lost_writes_of_a_program_are_not_those_of_the_workload() {
+    let summary = summary(LOSS, Then::FindsReplica, 1);
+    let all = summary.measures()[0].lost_acked_writes;
+    // It writes ten times a second, and the replica is cut off for 0.9 s.
+    let wanted = format!(
+        "shop lost 9 acknowledged writes. The drill's own clients lost {} acknowledged writes.",
+        all - 9
+    );
+    assert!(text(&summary).starts_with(&wanted), "{}", text(&summary));
+}
