@@ -6,6 +6,7 @@ use std::sync::Arc;
 use redrill_sim::WorldKind;
 use redrill_sim::program::Program;
 use redrill_sim::scenario::Scenario;
+use redrill_sim::trace::ClientNumber;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -25,6 +26,7 @@ pub(super) struct TestClient {
     /// `None`: that of the drill's `[[program]]`, or the first one.
     zone: Option<usize>,
     code: Code,
+    is_endless: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -113,6 +115,39 @@ impl Drill {
             Err(error) => panic!("the value for {name} cannot be written as JSON: {error}"),
         };
         self.add_client::<R>(name, None, Code::Function(Function::with_value(json, code)))
+    }
+
+    /// Says that the [program](Self::program) before this call never returns, as a service does.
+    ///
+    /// Otherwise code that `SIGTERM` has ended might have been on its way to a last check. redrill then runs it once more, for
+    /// five minutes and without faults, and fails the test if it returns in that time.
+    ///
+    /// ```
+    /// let drill = redrill::Drill::parse("")?.program("idle", |_| -> () { loop { std::thread::park() } }).endless();
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// If the drill has no program yet.
+    #[must_use]
+    #[track_caller]
+    #[allow(clippy::panic, reason = "as an assertion, in a test")]
+    pub fn endless(mut self) -> Self {
+        match self.clients.last_mut() {
+            Some(client) if matches!(client.code, Code::Function(_)) => client.is_endless = true,
+            Some(_) | None => panic!("call endless() right after program() or program_with()"),
+        }
+        self
+    }
+
+    pub(super) fn endless_programs(&self) -> Vec<ClientNumber> {
+        let is_endless = |name: &str| {
+            let mut own = self.clients.iter();
+            own.any(|client| client.is_endless && client.name == name)
+        };
+        let all = (0..).zip(&self.scenario().workload.clients);
+        let endless = all.filter(|(_, client)| is_endless(&client.name));
+        endless.map(|(number, _)| number).collect()
     }
 
     /// Runs the code of [`Self::program`] in real time, on real ports of loopback. Then it also reaches other services there, but
@@ -284,6 +319,7 @@ impl Drill {
             name: name.to_owned(),
             zone,
             code,
+            is_endless: false,
         };
         client.add_to(
             &mut self.loaded.scenario,

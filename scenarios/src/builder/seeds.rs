@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::live::{Setup, run_steered};
+use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::program::Program;
 use redrill_sim::run::add_own_ends;
 use redrill_sim::scenario::Scenario;
@@ -331,7 +332,7 @@ impl<'a> Batch<'a> {
             }),
             None => ScriptedRun::without_script(&stage.scenario, seed, setup),
         });
-        ended.end.notes = [vec![reason.note()], stage.notes()].concat();
+        ended.end.notes = [vec![reason.note()], stage.notes(&drill.endless_programs())].concat();
         ended.end.values = stage.values();
         Ok(ended)
     }
@@ -343,6 +344,9 @@ impl<'a> Batch<'a> {
             None => ScriptedRun::without_script(drill.scenario(), seed, setup),
         };
         let run = run.and_then(|mut run| {
+            let endless = drill.endless_programs().into_iter();
+            let events = endless.map(|client| HiddenEvent::Endless { client });
+            HiddenEvent::add_after_load(&mut run.trace, events);
             add_own_ends(&mut run, drill.scenario(), setup, &drill.own_ends)?;
             end.values = values::take(&mut run.trace);
             Ok(run)

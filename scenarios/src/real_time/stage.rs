@@ -19,7 +19,7 @@ use redrill_sim::live::{Controls, Pace, Setup};
 use redrill_sim::plan::Plan;
 use redrill_sim::program::variables;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::{Event, Phase};
+use redrill_sim::trace::{ClientNumber, Event, Phase};
 use tokio::sync::watch;
 
 use super::clock::{Clock, Rehearsal, time_to_form_us};
@@ -178,11 +178,12 @@ impl Stage {
     }
 
     /// What limits the result, beside the [`Reason`]. The sentences are the same for all seeds.
-    pub(crate) fn notes(&self) -> Vec<String> {
+    pub(crate) fn notes(&self, endless: &[ClientNumber]) -> Vec<String> {
+        let is_endless = |client| endless.iter().any(|own| usize::from(*own) == client);
         let cut_short = self
             .stand_ins
             .iter()
-            .filter(|(_, stand_in)| stand_in.was_cut_short());
+            .filter(|(client, stand_in)| stand_in.was_cut_short() && !is_endless(**client));
         let notes = cut_short.map(|(client, _)| {
             format!(
                 "{} still ran when the drill was over, so its own checks gave no verdict.",

@@ -10,6 +10,7 @@ use std::time::{Duration, Instant};
 use redrill::{Drill, Outcome, ProgramCluster};
 
 use super::real_sockets::RealServer;
+use crate::one_line;
 
 const PAUSE: Duration = Duration::from_millis(50);
 const SECOND: Duration = Duration::from_secs(1);
@@ -167,9 +168,9 @@ fn a_program_can_tell_the_run_without_faults() {
                 .open(folder.join("runs"))?;
             write!(runs, "{} ", cluster.is_without_faults())
         });
-    let _ = both(drill);
+    drill.run().unwrap().assert_valid();
     let runs = std::fs::read_to_string(folder.path().join("runs")).unwrap();
-    assert_eq!(runs, "false true false true ");
+    assert_eq!(runs, "false true ");
 }
 
 #[test]
@@ -325,6 +326,22 @@ fn an_endless_loop_passes_but_a_program_that_lacked_time_does_not() {
     }
     let long = drill.program("shop", |cluster| (0..200).for_each(|_| write(cluster)));
     fails_with(&long.run().unwrap(), &["wait_for_program(\"shop\")"]);
+}
+
+#[test]
+fn a_program_that_is_said_to_be_endless_runs_only_once_and_owes_no_verdict() {
+    let drill = one_master("duration = '1s'\nworkload.clients = []").program("shop", |cluster| {
+        loop {
+            write(cluster);
+        }
+    });
+    for outcome in both(drill.endless()) {
+        let text = one_line(outcome.assert_valid());
+        assert!(
+            !text.contains("without faults") && !text.contains("no verdict"),
+            "{text}"
+        );
+    }
 }
 
 #[test]

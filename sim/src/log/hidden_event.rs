@@ -31,6 +31,8 @@ pub enum HiddenEvent {
     },
     /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
     EndsByItself { client: ClientNumber, after_us: u64 },
+    /// The test has said that this program has no end, and so no verdict to give.
+    Endless { client: ClientNumber },
     /// A replica that differs from its master has another number of keys outside database 0.
     DatabasesDiffer { replica: NodeNumber },
     /// The ends of the one-way fault of the bus port that has just begun. They keep their contact, so no other record has them.
@@ -69,8 +71,8 @@ pub struct Silence {
 }
 
 impl HiddenEvent {
-    /// For what only another run has shown.
-    pub(crate) fn add_after_load(trace: &mut Trace, events: impl IntoIterator<Item = Self>) {
+    /// For what only another run or the test has shown.
+    pub fn add_after_load(trace: &mut Trace, events: impl IntoIterator<Item = Self>) {
         let mut records = trace.records.iter();
         let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
             return;
@@ -100,6 +102,7 @@ impl HiddenEvent {
             Self::Delayed { .. }
             | Self::Steps { .. }
             | Self::Silence(_)
+            | Self::Endless { .. }
             | Self::RanWithoutFaults => VERSION_WITH_STEP_NUMBERS,
             Self::Replies { .. } | Self::HandedOver { .. } => VERSION_WITHOUT_PROGRAMS,
         }
@@ -114,6 +117,7 @@ impl HiddenEvent {
             | Self::Subject { .. }
             | Self::EndsByItself { .. }
             | Self::Silence(_)
+            | Self::Endless { .. }
             | Self::RanWithoutFaults
             | Self::HandedOver { .. }
             | Self::Steps { .. } => false,

@@ -4,7 +4,9 @@ use std::error::Error;
 use std::time::Duration;
 
 use proptest::prelude::*;
-use redrill::{Drill, NewDrill, NewStep};
+use redis::Commands;
+use redis::cluster::ClusterClient;
+use redrill::{Drill, NewDrill, NewStep, ProgramCluster};
 
 mod shop {
     pub fn run(url: &str) -> redis::RedisResult<()> {
@@ -38,6 +40,7 @@ fn the_shop_survives_a_killed_master() -> Result<(), Box<dyn Error>> {
     let drill = Drill::from_file("cluster.toml")?
         .set("expect.write-gap=max < 6s")?
         .program("shop", |cluster| shop::run(cluster.url()))
+        .endless()
         .script(|cluster| {
             cluster.crash("master-of:key:orders")?;
             cluster.wait_for_failover()?;
@@ -53,9 +56,15 @@ fn the_first_shop_stays_with_the_killed_master() {
     let keys = "duration = '10s'\nconfig.cluster-node-timeout = 2000\nexpect.write-gap = 'max < 6s'\nstep = [{ at = '1s', crash = 'm1' }]";
     let drill = Drill::parse(keys)
         .unwrap()
-        .program("shop", |cluster| first_shop::run(cluster.url()));
+        .program("shop", |cluster| first_shop::run(cluster.url()))
+        .endless();
     let outcome = drill.run().unwrap().to_string();
     assert!(outcome.contains("it was at least 9."), "{outcome}");
+    assert!(
+        outcome.contains("shop could not write for at least 9."),
+        "{outcome}"
+    );
+    assert!(outcome.contains("the dead m1"), "{outcome}");
     assert!(!outcome.contains("redrill tune"), "{outcome}");
 }
 
@@ -138,6 +147,41 @@ fn a_killed_master_is_replaced() -> Result<(), Box<dyn Error>> {
         Ok(())
     });
     drill.seeds(0..20).run()?.assert_valid();
+    Ok(())
+}
+
+fn shop(cluster: ProgramCluster) -> redis::RedisResult<()> {
+    let client = ClusterClient::new(cluster.urls())?;
+    let mut redis = client.get_connection()?;
+    let () = redis.set("stock", 1000)?;
+    let mut confirmed = Vec::new();
+    for order in (0_u32..).take_while(|_| !cluster.is_over()) {
+        match redis.sadd("orders", order) {
+            Ok(()) => confirmed.push(order),
+            Err(_) => redis = client.get_connection().unwrap_or(redis),
+        }
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    let stored: Vec<u32> = redis.smembers("orders")?;
+    confirmed.retain(|order| !stored.contains(order));
+    cluster.hand_over(&confirmed);
+    Ok(())
+}
+
+#[test]
+fn each_confirmed_order_is_in_the_store() -> Result<(), Box<dyn Error>> {
+    let drill = Drill::parse("config.cluster-node-timeout = 2000")?;
+    let drill = drill.program("shop", shop).script(|cluster| {
+        cluster.advance(Duration::from_secs(1));
+        cluster.crash("master-of:key:orders")?;
+        cluster.wait_for_failover()?;
+        cluster.advance(Duration::from_secs(3));
+        Ok(())
+    });
+    let outcome = drill.seeds(0..3).run()?;
+    for (seed, missing) in outcome.assert_valid().values::<Vec<u32>>("shop")? {
+        assert!(missing.is_empty(), "seed {seed} has lost {missing:?}");
+    }
     Ok(())
 }
 

@@ -46,15 +46,21 @@ impl OwnEnds {
     }
 }
 
-/// The programs that have died of the `SIGTERM` at the end of the drill.
+/// The programs that have died of the `SIGTERM` at the end of the drill, unless they are known to be endless.
 pub fn cut_short(trace: &Trace) -> impl Iterator<Item = ClientNumber> {
     let records = trace.records.iter();
     let after_load = records.skip_while(|record| !record.event.begins(Phase::Audit));
-    after_load.filter_map(|record: &Record| {
+    let ended = after_load.clone().filter_map(|record: &Record| {
         let Event::ProgramChanged { client, change } = record.event else {
             return None;
         };
         (change == ProcessChange::Crashed(CrashKind::Shutdown)).then_some(client)
+    });
+    ended.filter(move |&client| {
+        let mut hidden = after_load
+            .clone()
+            .filter_map(|record| record.event.hidden());
+        !hidden.any(|event| *event == HiddenEvent::Endless { client })
     })
 }
 

@@ -355,6 +355,7 @@ impl<'a> Reader<'a> {
                 | HiddenEvent::Steps { .. }
                 | HiddenEvent::EndsByItself { .. }
                 | HiddenEvent::Silence(_)
+                | HiddenEvent::Endless { .. }
                 | HiddenEvent::RanWithoutFaults
                 | HiddenEvent::HandedOver { .. }
                 | HiddenEvent::Subject { .. }
