@@ -509,6 +509,8 @@ pub(crate) struct OwnFigures {
     /// The longest, if it was notable.
     pub(crate) standstill: Option<Standstill>,
     pub(crate) lost: u64,
+    /// Further lost writes, which it may have given up before their acknowledgement.
+    pub(crate) lost_late: u64,
 }
 
 /// A time in which a program had no success with a shard.

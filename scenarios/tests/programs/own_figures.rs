@@ -1,7 +1,12 @@
 //! An answer begins with the program, and has its own figures.
 
+use std::time::Duration;
+
+use redrill::reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
 use redrill::reports::summary::{Asker, Summary};
 use redrill::{Cluster, Drill};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::time::{Instant, timeout};
 
 use super::{Link, pause};
 use crate::one_line;
@@ -67,13 +72,43 @@ fn paused(command: &'static str, uses_two_shards: bool) -> Summary {
     drill.simulate(&|_| ()).unwrap().summary
 }
 
+/// Writes to m1, which sleeps until it is replaced. With a timeout, it goes on and keeps its connection, as fred does.
+fn impatient(has_timeout: bool) -> Summary {
+    let text = "duration = '7s'\nconfig.cluster-node-timeout = 1000\nworkload.clients = []
+        step = [{ at = '1s', stall = 'm1', for = '5s' }]\nprogram = [{ name = 'shop' }]
+        expect.client.shop = { lost-acked-writes = 'max == 0', failed-operations = ['max == 0%', 'max < 50%'] }";
+    let drill = Drill::parse(text)
+        .unwrap()
+        .client("shop", move |cluster| async move {
+            let mut stream = cluster.connect(cluster.addresses()[0]).await?;
+            let (mut reply, patience) = (
+                [0; 999],
+                Duration::from_secs(if has_timeout { 2 } else { 99 }),
+            );
+            for order in (0..).take_while(|_| !cluster.is_over()) {
+                stream
+                    .write_all(format!("SET orders {order}\r\n").as_bytes())
+                    .await?;
+                let started = Instant::now();
+                let is_answered = timeout(patience, stream.read(&mut reply)).await.is_ok();
+                if is_answered && started.elapsed() > Duration::from_millis(500) {
+                    stream = cluster.connect(cluster.addresses()[3]).await?;
+                }
+                pause(100).await;
+            }
+            std::io::Result::Ok(())
+        });
+    drill.simulate(&|_| ()).unwrap().summary
+}
+
 fn text(summary: &Summary) -> String {
     one_line(summary.answer(Asker::default()).text())
 }
 
 /// For the list of all sentences.
-pub(crate) fn examples() -> [Summary; 8] {
+pub(crate) fn examples() -> [Summary; 9] {
     [
+        impatient(true),
         paused("GET", false),
         paused("GET", true),
         paused("INCR", true),
@@ -142,4 +177,30 @@ fn the_lost_writes_of_a_program_are_not_those_of_the_workload() {
         all - 9
     );
     assert!(text(&summary).starts_with(&wanted), "{}", text(&summary));
+}
+
+#[test]
+fn a_reply_that_a_program_may_have_given_up_is_neither_a_success_nor_a_loss() {
+    for (has_timeout, no_failure) in [(true, NotEnoughData), (false, Met)] {
+        let summary = impatient(has_timeout);
+        let text = text(&summary);
+        let limits = summary.all_expectations();
+        let of = |words: &str| {
+            limits
+                .iter()
+                .find(|limit| limit.text.contains(words))
+                .expect(words)
+        };
+        assert_eq!(
+            [of("0%").outcome, of("50%").outcome],
+            [no_failure, Met],
+            "{text}"
+        );
+        assert_eq!(of("lost").measured, Some(1.0), "{text}");
+        assert_eq!(
+            text.contains("2 writes were acknowledged only after shop had gone on"),
+            has_timeout,
+            "{text}"
+        );
+    }
 }

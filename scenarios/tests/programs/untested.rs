@@ -55,7 +55,7 @@ fn a_passing_test_warns_only_if_no_fault_hit_a_shard_of_its_program() {
         let drill = killing_m1("duration = '8s'").client("seeds", write_once);
         let drill = drill.client("shop", move |cluster| write(cluster, key, &[0, 1, 2, 3]));
         let text = one_line(drill.run().unwrap().assert_valid());
-        let warning = format!("a shard that shop uses. To test it, aim one at master-of:key:{key}");
+        let warning = format!("a shard that shop uses. Aim one at master-of:key:{key} to");
         assert_eq!(text.contains(&warning), warns, "{text}");
         assert!(!text.contains("did not test"), "{text}");
     }

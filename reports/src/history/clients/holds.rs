@@ -8,7 +8,7 @@ use redrill_sim::log::hidden_event::{HiddenEvent, Silence};
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 use rustc_hash::FxHashMap;
 
-use super::{ClientError, Clients, Finished};
+use super::{ClientError, Clients, Finished, IDLE_US};
 use crate::history::{History, Part, Span};
 
 /// A connect or a `PING` that takes longer is slow.
@@ -64,7 +64,7 @@ impl Clients {
                 if operation.is_ok() {
                     last.insert(usage, (operation.at_us, pause_us));
                 } else if let Some((at_us, usual_us)) = before
-                    && pause_us <= usual_us + usual_us / 2
+                    && pause_us <= IDLE_US.max(usual_us + usual_us / 2)
                 {
                     operation.issued_us = operation.issued_us.min(at_us);
                 }

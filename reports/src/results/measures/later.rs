@@ -27,7 +27,7 @@ pub(crate) struct LaterValues {
     /// For the measures without a value in a calm run: see [`Sample::ceiling`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) ceilings: BTreeMap<AnyMeasure, f64>,
-    /// For the gaps that clients saw only in part: see [`Sample::upper_bound`].
+    /// For the measures that the log shows only in part: see [`Sample::upper_bound`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) upper_bounds: BTreeMap<AnyMeasure, f64>,
     /// A warning, if a limit is met only because it is about all clients together.

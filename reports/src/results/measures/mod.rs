@@ -214,8 +214,9 @@ impl Measures {
     pub(crate) fn from_history(history: &History<'_>, findings: &Findings) -> Self {
         let mut measures = Self::without_subjects(history, findings);
         subjects::add(&mut measures, history, findings);
+        let programs = own_figures::all(history.trace, findings, &measures.programs);
         if let Some(facts) = measures.facts_mut() {
-            facts.programs = own_figures::all(history.trace, findings);
+            facts.programs = programs;
         }
         measures
     }
@@ -256,8 +257,8 @@ impl Measures {
         let by_cause = findings.ledger.by_cause().into_iter();
         let programs = programs::all(history, findings, is_down);
         let operations = tally.operations.sum();
-        if operations.ok == operations.total && !history.clients.holds.is_empty() {
-            let why = "a library held commands back, and may have failed them without an attempt";
+        let doubt = programs::doubt_of_failures(history, &programs);
+        if let (Some(why), true) = (doubt, operations.ok == operations.total) {
             lower_bounds.insert(AnyMeasure::FailedOperations, why.to_owned());
         }
         let doubt = programs::doubt_of_repeats(trace, &programs);

@@ -8,21 +8,34 @@ use redrill_sim::trace::{ClientNumber, Event, Operation, Trace};
 use tiny_sort::stable::sort_by_key;
 
 use super::count;
+use super::programs::ProgramResult;
 use crate::history::{History, Length, NOTABLE_US, Part};
 use crate::results::facts::{OwnFigures, Standstill};
 
-pub(super) fn all(trace: &Trace, findings: &Findings) -> Vec<OwnFigures> {
+pub(super) fn all(
+    trace: &Trace,
+    findings: &Findings,
+    results: &[ProgramResult],
+) -> Vec<OwnFigures> {
     let programs = (0..)
         .zip(&trace.header.clients)
         .filter(|(client, info)| info.is_program && operations(trace, *client).next().is_some());
-    let mut all = Vec::from_iter(programs.map(|(client, _)| of(trace, findings, client)));
+    let mut all = Vec::from_iter(programs.map(|(client, info)| {
+        let result = results.iter().find(|result| result.name == info.name);
+        of(
+            trace,
+            findings,
+            client,
+            result.map_or(0, |result| result.lost_overtaken),
+        )
+    }));
     sort_by_key(&mut all, |own| {
         Reverse(own.standstill.map(|standstill| standstill.length.us))
     });
     all
 }
 
-fn of(trace: &Trace, findings: &Findings, client: ClientNumber) -> OwnFigures {
+fn of(trace: &Trace, findings: &Findings, client: ClientNumber, lost_late: u64) -> OwnFigures {
     let part = Part {
         client: Some(client),
         ..Part::default()
@@ -47,7 +60,8 @@ fn of(trace: &Trace, findings: &Findings, client: ClientNumber) -> OwnFigures {
     OwnFigures {
         client,
         standstill: longer_read.or(write),
-        lost: count(lost.filter(|lost| lost.client == client)),
+        lost: count(lost.filter(|lost| lost.client == client)) - lost_late,
+        lost_late,
     }
 }
 

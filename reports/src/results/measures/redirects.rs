@@ -11,8 +11,8 @@ const FOLLOWS_WITHIN_US: u64 = 5_000_000;
 
 #[derive(Default)]
 pub(super) struct Redirects {
-    /// When each was sent, and to which node, by its program and slot.
-    waiting: FxHashMap<(ClientNumber, u16), VecDeque<(u64, NodeNumber)>>,
+    /// When each was sent, and to which node, by its program, its slot and the digest of a write.
+    waiting: FxHashMap<(ClientNumber, u16, Option<u64>), VecDeque<(u64, NodeNumber)>>,
     given_up: usize,
 }
 
@@ -22,7 +22,7 @@ impl Redirects {
         else {
             return;
         };
-        let key = (attempt.client, slot);
+        let key = (attempt.client, slot, attempt.write);
         if let Some(waiting) = self.waiting.get_mut(&key) {
             let late = waiting.partition_point(|(sent_us, _)| is_late(*sent_us, at_us));
             self.given_up += waiting.drain(..late).count();

@@ -12,7 +12,7 @@ use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic}
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
-use super::programs::Exposure;
+use super::programs::{Exposure, OVERTAKEN};
 use super::{Measures, Value, count};
 use crate::history::{History, Length, NOTABLE_US, Part};
 use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
@@ -305,6 +305,18 @@ fn part_of<'t>(trace: &'t Trace, subject: &Subject) -> Option<Part<'t>> {
     Some(part)
 }
 
+/// A program has lost only what it has seen confirmed.
+fn leave_out_overtaken(measures: &mut Measures) {
+    let measure = AnyMeasure::LostAckedWrites;
+    let doubtful: u64 = measures.programs.iter().map(|own| own.lost_overtaken).sum();
+    if doubtful > 0 && measures.why_incomplete(measure).is_none() {
+        let most = measures.lost_acked_writes as f64;
+        measures.later_mut().upper_bounds.insert(measure, most);
+        measures.lost_acked_writes -= doubtful;
+        measures.mark_incomplete(measure, OVERTAKEN.to_owned());
+    }
+}
+
 impl MeasuredPart {
     fn of(trace: &Trace, findings: &Findings, subject: &Subject) -> Option<Self> {
         let part = part_of(trace, subject)?;
@@ -317,6 +329,9 @@ impl MeasuredPart {
                 .iter()
                 .filter(|lost| part.has(lost.client, Some(lost.slot))),
         );
+        if part.client.is_some() {
+            leave_out_overtaken(&mut measures);
+        }
         if let Some(shard) = &subject.shard {
             let mut promotions = history.failovers.iter().map(|failover| &failover.promotion);
             measures.failovers.retain(|_| {
@@ -334,7 +349,12 @@ impl MeasuredPart {
         }
         let mut waits = LiteMap::new();
         for (gap, is_write) in GAPS.into_iter().filter(|_| !part.is_whole()) {
-            waits.extend(history.longest_wait(is_write).map(|wait| (gap, wait)));
+            // A program can stop for good after an outage that is too short to be listed.
+            let listed_ms = measures.sample(gap).highest();
+            let unlisted = history.longest_gap_or_wait(is_write);
+            let unlisted = unlisted.filter(|length| length.ms() > listed_ms);
+            let longest = unlisted.or_else(|| history.longest_wait(is_write));
+            waits.extend(longest.map(|wait| (gap, wait)));
             if history.has_unexplained_silence(is_write) {
                 measures.mark_incomplete(gap, SILENT.to_owned());
             }

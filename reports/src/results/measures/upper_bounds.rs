@@ -1,4 +1,4 @@
-//! What the gaps of a run cannot have exceeded, although clients saw only a part of them.
+//! What the measures of a run cannot have exceeded, although the wire shows only a part of them.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::subjects::GAPS;
 use super::{Measures, failovers};
 use crate::history::{History, ms};
 
-/// For the gaps that have a lower bound among their values.
+/// For those that have a lower bound among their values.
 pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeasure, f64> {
     let bounded = GAPS.into_iter().filter(|(gap, _)| {
         measures.why_incomplete(*gap).is_none()
@@ -16,7 +16,17 @@ pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeas
     });
     bounded
         .filter_map(|(gap, is_write)| Some((gap, ms(most_us(history, is_write)?))))
+        .chain(most_failed(history, measures).map(|most| (AnyMeasure::FailedOperations, most)))
         .collect()
+}
+
+/// Nobody can count the commands that a library has held back.
+fn most_failed(history: &History<'_>, measures: &Measures) -> Option<f64> {
+    let overtaken: u64 = measures.programs.iter().map(|own| own.overtaken).sum();
+    let operations = &measures.operations;
+    let is_bounded =
+        overtaken > 0 && operations.ok == operations.total && history.clients.holds.is_empty();
+    is_bounded.then(|| overtaken as f64 / operations.total as f64)
 }
 
 fn most_us(history: &History<'_>, is_write: bool) -> Option<u64> {

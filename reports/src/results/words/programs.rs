@@ -3,7 +3,7 @@
 use redrill_sim::trace::ClientNumber;
 
 use super::lead::share;
-use super::{Names, Said, plural, time};
+use super::{Names, Said, plural, time, was};
 use crate::results::facts::{Late, Meanwhile, Standstill};
 use crate::results::measures::programs::ProgramResult;
 use crate::text::grouped;
@@ -66,6 +66,15 @@ pub(crate) fn lost_in_runs(client: ClientNumber, losses: &[u64], all: u64, names
     )
 }
 
+pub(crate) fn lost_late(client: ClientNumber, most: u64, runs: usize, names: &Names) -> Said {
+    let bound = if runs > 1 { "Up to " } else { "" };
+    let (name, s, was) = (names.client(client), plural(most), was(most));
+    say!(
+        "{bound}{} write{s} {was} acknowledged only after {name} had gone on, and then lost. With a timeout, {name} saw an error instead.",
+        grouped(most)
+    )
+}
+
 pub(crate) fn lost_by_others(most: u64, runs: usize) -> Said {
     let bound = if runs > 1 { "up to " } else { "" };
     let (most, s) = (grouped(most), plural(most));
@@ -82,7 +91,7 @@ pub(crate) fn counts(program: &ProgramResult) -> Said {
 }
 
 pub(crate) fn spared(name: &str, key: &str) -> Said {
-    say!("No fault hit a shard that {name} uses. To test it, aim one at master-of:key:{key}")
+    say!("No fault hit a shard that {name} uses. Aim one at master-of:key:{key} to test it.")
 }
 
 pub(crate) fn ended_early(name: &str) -> Said {

@@ -20,7 +20,13 @@ pub struct Fate<'a> {
     pub is_lost: bool,
     /// Whether the program ended while it waited.
     pub is_cut_short: bool,
+    /// Whether its reply came late, after the program had sent another command for its slot. Many libraries keep a connection
+    /// after a timeout and discard the reply, so the program may have seen it fail.
+    pub is_overtaken: bool,
 }
+
+/// We assume that no timeout is shorter.
+pub(super) const LATE_US: u64 = 100_000;
 
 /// Whether a write has changed the data of its node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,6 +65,7 @@ pub fn fates<'a>(trace: &'a Trace, ledger: &LossLedger) -> Vec<Fate<'a>> {
                 executed,
                 is_lost: write.is_some_and(|it| lost.contains(&(attempt.client, it.0, it.1))),
                 is_cut_short: false,
+                is_overtaken: false,
             });
         } else if let Some(DataEvent::Wrote(node, write, _)) = record.event.data() {
             executions
@@ -86,7 +93,26 @@ pub fn fates<'a>(trace: &'a Trace, ledger: &LossLedger) -> Vec<Fate<'a>> {
     for (write, mut fates) in same {
         assign(&executions.remove(&write).unwrap_or_default(), &mut fates);
     }
+    mark_overtaken(&mut fates);
     fates
+}
+
+fn mark_overtaken(fates: &mut [Fate<'_>]) {
+    let is_work = |fate: &Fate<'_>| fate.attempt.purpose == Purpose::Work;
+    let mut starts_us: FxHashMap<_, Vec<u64>> = FxHashMap::default();
+    for fate in fates.iter().filter(|fate| is_work(fate)) {
+        let usage = (fate.attempt.client, fate.attempt.slot);
+        starts_us.entry(usage).or_default().push(fate.sent_us);
+    }
+    for fate in fates.iter_mut().filter(|fate| is_work(fate)) {
+        let attempt = fate.attempt;
+        let all = &starts_us[&(attempt.client, attempt.slot)];
+        let late_us = fate.sent_us.saturating_add(LATE_US);
+        let next_us = all.get(all.partition_point(|sent_us| *sent_us < late_us));
+        fate.is_overtaken = !attempt.is_unanswered()
+            && !attempt.may_block
+            && next_us.is_some_and(|next_us| Some(*next_us) < attempt.ended_us);
+    }
 }
 
 /// Distributes the executions of one command on one node among its attempts. Both are ordered by time.
@@ -130,6 +156,7 @@ impl Fate<'_> {
         };
         let is_open_write = self.attempt.write.is_some() && self.attempt.is_unanswered();
         match self.executed {
+            _ if self.is_lost && self.is_overtaken => "was acknowledged late, and lost".to_owned(),
             _ if self.is_lost => "was acknowledged, but lost".to_owned(),
             _ if !is_open_write => seen,
             Executed::At(_) => format!("{seen}, but was executed"),

@@ -9,13 +9,11 @@ use std::collections::BTreeMap;
 
 use tiny_sort::stable::sort_by_key;
 
+use super::fates::LATE_US;
 use super::{Executed, Fate};
 use crate::judge::checkers::survivors::{ExecutionId, survivors};
 use crate::log::attempt::{Attempt, End};
 use crate::log::trace::Trace;
-
-/// We assume that no timeout is shorter.
-const LATE_US: u64 = 100_000;
 
 /// So many different commands of a kind, of which none came again by itself, show that each is meant once.
 const ENOUGH_DIFFERENT: usize = 3;

@@ -20,7 +20,7 @@ pub use self::problem::{Problem, ProblemKind};
 pub use self::repeated::RepeatedWrites;
 use self::verdict::Surroundings;
 use super::{RunTimes, ms};
-use crate::history::History;
+use crate::history::{History, Part};
 use crate::text::{counted, grouped, rough_time};
 
 /// The result of one program. After their first line, its messages have what it printed last.
@@ -67,6 +67,12 @@ pub struct ProgramResult {
     pub value: Option<String>,
     #[serde(skip)]
     pub(crate) exposure: Exposure,
+    /// Its commands that it [may have given up](Fate::is_overtaken) before their reply.
+    #[serde(skip)]
+    pub(crate) overtaken: u64,
+    /// The lost writes among them.
+    #[serde(skip)]
+    pub(crate) lost_overtaken: u64,
 }
 
 impl ProgramResult {
@@ -162,6 +168,7 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
         Program {
             trace,
             times,
+            part: *part,
             client,
             info,
             patterns: &patterns,
@@ -187,6 +194,21 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
     results.collect()
 }
 
+/// Why the programs may have seen failures that the wire does not show.
+pub(super) fn doubt_of_failures(
+    history: &History<'_>,
+    programs: &[ProgramResult],
+) -> Option<&'static str> {
+    if !history.clients.holds.is_empty() {
+        return Some("a library held commands back, and may have failed them without an attempt");
+    }
+    let has_overtaken = programs.iter().any(|program| program.overtaken > 0);
+    has_overtaken.then_some(OVERTAKEN)
+}
+
+pub(super) const OVERTAKEN: &str =
+    "some replies came so late that a library may have given up on them";
+
 /// Why the programs may have repeated more writes than we have counted.
 pub(super) fn doubt_of_repeats(trace: &Trace, programs: &[ProgramResult]) -> Option<String> {
     let counts = programs.iter().flat_map(|program| &program.repeated_writes);
@@ -204,6 +226,7 @@ pub(super) fn doubt_of_repeats(trace: &Trace, programs: &[ProgramResult]) -> Opt
 struct Program<'a> {
     trace: &'a Trace,
     times: &'a RunTimes,
+    part: Part<'a>,
     client: ClientNumber,
     info: &'a ClientInfo,
     patterns: &'a Patterns,
@@ -260,6 +283,10 @@ impl Program<'_> {
         let mut since_us = None;
         for fate in &self.fates {
             let attempt = fate.attempt;
+            if fate.is_overtaken && self.part.has(self.client, attempt.slot) {
+                result.overtaken += 1;
+                result.lost_overtaken += u64::from(fate.is_lost);
+            }
             result.executed_unanswered +=
                 u64::from(fate.is_executed_unanswered() && !fate.is_cut_short);
             let is_error = attempt.reply.as_deref().is_some_and(|it| it != "nil");

@@ -49,7 +49,12 @@ impl<'a> Shown<'a> {
 
     /// The writes that the clients of the workload have lost.
     fn lost_by_others(self) -> u64 {
-        let own: u64 = self.facts.programs.iter().map(|own| own.lost).sum();
+        let own: u64 = self
+            .facts
+            .programs
+            .iter()
+            .map(|own| own.lost + own.lost_late)
+            .sum();
         self.measures.lost_acked_writes - own
     }
 }
@@ -90,6 +95,9 @@ impl<'a> Assessment<'a> {
                     names,
                 )),
             });
+            let each = self.shown_runs().filter_map(|run| run.own(like));
+            let late = each.map(|own| own.lost_late).fold(0, u64::max);
+            all.extend((late > 0).then(|| programs::lost_late(like.client, late, runs, names)));
         }
         let most = self
             .shown_runs()

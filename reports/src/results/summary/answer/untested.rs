@@ -16,7 +16,13 @@ impl Assessment<'_> {
         let mut by_program = IndexMap::<&str, Vec<&Exposure>>::new();
         for program in self.measures().flat_map(|run| &run.programs) {
             let exposures = by_program.entry(&program.name).or_default();
-            exposures.push(&program.exposure);
+            // A fault has stopped it, if only through another shard.
+            let has_failed = !program.failures.is_empty();
+            exposures.push(if has_failed {
+                &Exposure::Hit
+            } else {
+                &program.exposure
+            });
         }
         let all = by_program.values().flatten();
         let has_tested_program = all
