@@ -538,7 +538,8 @@ pub(crate) enum Meanwhile {
     ConnectsToDead(NodeNumber),
     Retries(NodeNumber),
     Waits(NodeNumber),
-    Pauses,
+    /// With the longest time without an attempt.
+    Pauses(u64),
 }
 
 /// Clients whose commands failed at masters that served.

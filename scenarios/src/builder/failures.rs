@@ -106,6 +106,9 @@ impl Drill {
             }
             let assessment = outcome.summary.assessment();
             if let Some(loss) = assessment.unlimited_loss() {
+                let by_client = assessment.losses_of_programs();
+                let loss =
+                    by_client.map_or(loss, |own| format!("{own} The drill has no limit for that"));
                 warnings::show(&format!(
                     "{loss} (expect.lost-acked-writes). Drill::what_helps() tries remedies."
                 ));

@@ -125,7 +125,7 @@ fn a_late_program_is_told_with_what_it_did_after_its_shard_was_back() {
     for (steps, then, what) in [
         (KILL, Then::Stays, "kept connecting to the dead m1."),
         (CUT, Then::Stays, "kept trying m1 in vain."),
-        (KILL, Then::Sleeps, "did not try it again."),
+        (KILL, Then::Sleeps, "then did not try it for 4."),
     ] {
         let text = text(&summary(steps, then, 1));
         assert!(text.starts_with("shop could not write for "), "{text}");

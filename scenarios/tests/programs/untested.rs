@@ -35,18 +35,36 @@ async fn write_once(cluster: Cluster) {
 }
 
 #[test]
-fn a_program_that_has_ended_before_the_fault_meets_only_a_limit_for_lost_writes() {
+fn a_program_whose_work_has_ended_before_the_fault_meets_only_a_limit_for_lost_writes() {
     let limits = "duration = '8s'\nprogram = [{ name = 'shop' }]
         expect.client.shop = { lost-acked-writes = 'max == 0', write-gap = 'max < 6s' }";
-    let drill = killing_m1(limits).client("shop", write_once);
-    let outcome = drill.simulate(&|_| ()).unwrap();
-    let limits = outcome.summary.expectations.iter();
-    let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
-    assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
-    assert!(
-        one_line(&outcome).contains("The faults did not test shop"),
-        "{outcome}"
-    );
+    for stays in [false, true] {
+        let drill = killing_m1(limits).client("shop", move |cluster| async move {
+            write_once(cluster.clone()).await;
+            while stays && !cluster.is_over() {
+                pause(100).await;
+            }
+        });
+        let outcome = drill.simulate(&|_| ()).unwrap();
+        let limits = outcome.summary.expectations.iter();
+        let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
+        assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
+        assert!(
+            one_line(&outcome).contains("The faults did not test shop"),
+            "{outcome}"
+        );
+    }
+}
+
+#[test]
+fn a_fault_of_a_replica_tests_only_a_program_that_uses_its_shard() {
+    for (replica, warns) in [("r2", true), ("r1", false)] {
+        let text = format!("duration = '3s'\nstep = [{{ at = '1s', crash = '{replica}' }}]");
+        let drill = Drill::parse(&text).unwrap();
+        let drill = drill.client("shop", |cluster| write(cluster, "orders", &[0]));
+        let text = one_line(drill.run().unwrap().assert_valid());
+        assert_eq!(text.contains("No fault hit a shard"), warns, "{text}");
+    }
 }
 
 #[test]

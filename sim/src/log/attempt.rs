@@ -167,6 +167,14 @@ impl Attempt {
             || self.end == End::TimedOut && !self.may_block
     }
 
+    /// Whether the run without faults shows that the program has no more such commands to send.
+    pub(crate) const fn is_last_needed(&self) -> bool {
+        matches!(
+            self.without_faults,
+            Some(WithoutFaults::Ends | WithoutFaults::Replaced)
+        )
+    }
+
     /// The log has no operation for a failed connect, because the program never sent its command.
     #[must_use]
     pub fn is_failed_connect(&self) -> bool {

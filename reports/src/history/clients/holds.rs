@@ -2,7 +2,7 @@
 //!
 //! Its own clock counts them, so we add them to its operations.
 
-use redrill_sim::judge::programs::unusual_pauses;
+use redrill_sim::judge::programs::{exceeds, unusual_pauses};
 use redrill_sim::log::attempt::Purpose;
 use redrill_sim::log::hidden_event::{HiddenEvent, Silence};
 use redrill_sim::trace::{Event, NodeNumber, Trace};
@@ -64,7 +64,7 @@ impl Clients {
                 if operation.is_ok() {
                     last.insert(usage, (operation.at_us, pause_us));
                 } else if let Some((at_us, usual_us)) = before
-                    && pause_us <= IDLE_US.max(usual_us + usual_us / 2)
+                    && (pause_us <= IDLE_US || !exceeds(pause_us, usual_us))
                 {
                     operation.issued_us = operation.issued_us.min(at_us);
                 }

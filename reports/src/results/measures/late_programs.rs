@@ -18,7 +18,7 @@ const LATE_US: u64 = 3_000_000;
 /// A shorter time without an attempt is part of a pause, µs.
 const IDLE_US: u64 = 1_000_000;
 
-/// It is only expected to continue if it had this many successes in the same time before the outage.
+/// Without attempts in the log, it is only expected to continue if it had this many successes in the same time before the outage.
 const BUSY: usize = 3;
 
 pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
@@ -39,7 +39,13 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
             let is_named = named
                 .iter()
                 .any(|it| it.0 <= outage.span.to_us && outage.span.from_us <= it.1);
-            let pause = pause(&successes, history.window(outage), end_us).filter(|_| !is_named);
+            let pause = pause(
+                &successes,
+                history.window(outage),
+                end_us,
+                !attempts.is_empty(),
+            )
+            .filter(|_| !is_named);
             let pause = pause.and_then(|pause| {
                 let mut holds = history.clients.holds.iter();
                 if holds.any(|hold| hold.client == client && hold.from_us == pause.0) {
@@ -66,11 +72,10 @@ fn late(
     outage: &Outage,
     pause: Span,
 ) -> Late {
-    let is_written = |(_, attempt): &(u64, &Attempt)| {
-        let has = |slot| outage.slots.iter().any(|slots| slots.contains(slot));
-        attempt.write.is_some() && attempt.slot.is_some_and(has)
-    };
-    let is_write = attempts.is_empty() || attempts.iter().any(is_written);
+    let has = |slot| outage.slots.iter().any(|slots| slots.contains(slot));
+    let mut own = attempts.to_vec();
+    own.retain(|(_, attempt)| attempt.slot.is_none_or(has));
+    let is_write = attempts.is_empty() || own.iter().any(|(_, attempt)| attempt.write.is_some());
     let end_us = history
         .times
         .load_end_us()
@@ -86,7 +91,7 @@ fn late(
         standstill: own_figures::standstill(history.trace, client, is_write, length),
         shard: outage.shard,
         outage_us: outage.span.length_us(),
-        meanwhile: meanwhile::of(history, attempts, after),
+        meanwhile: meanwhile::of(history, &own, after),
     }
 }
 
@@ -176,15 +181,25 @@ fn successes(records: &[Record], client: ClientNumber) -> Vec<(u64, u16)> {
 }
 
 /// The time around the end of an outage in which a program had no success with its slots, if it is late.
-fn pause(successes: &[(u64, u16)], outage: Window<'_>, end_us: u64) -> Option<(u64, u64)> {
+fn pause(
+    successes: &[(u64, u16)],
+    outage: Window<'_>,
+    end_us: u64,
+    has_attempts: bool,
+) -> Option<(u64, u64)> {
     let of_slots = |it: &&(u64, u16)| outage.slots.iter().any(|slots| slots.contains(it.1));
     let index_of = |at_us: u64| successes.partition_point(|it| it.0 < at_us);
     let (first, served) = (
         index_of(outage.span.from_us.saturating_sub(LATE_US)),
         index_of(outage.span.to_us),
     );
-    let mut before = successes[first..served].iter().filter(of_slots);
-    before.clone().nth(BUSY - 1)?;
+    let mut before = successes[..served].iter().filter(of_slots);
+    if !has_attempts {
+        successes[first..served]
+            .iter()
+            .filter(of_slots)
+            .nth(BUSY - 1)?;
+    }
     let after = successes[served..].iter().find(of_slots);
     let pause = (
         before.next_back()?.0,
@@ -208,7 +223,7 @@ mod tests {
             span: crate::history::Span::new(10 * S, 17 * S),
         };
         let successes = Vec::from_iter(successes.iter().map(|it| (it.0 * S, it.1)));
-        pause(&successes, outage, 60 * S).map(|it| (it.0 / S, it.1 / S))
+        pause(&successes, outage, 60 * S, false).map(|it| (it.0 / S, it.1 / S))
     }
 
     #[test]

@@ -9,10 +9,22 @@ use rustc_hash::FxHashMap;
 /// A library may first read the slots again, or wait. A later command with the same key is a new one.
 const FOLLOWS_WITHIN_US: u64 = 5_000_000;
 
+/// One that still waits when the load ends has had only this much time.
+const AT_END_US: u64 = 1_000_000;
+
+/// What a redirected command has in common with the one that follows the redirect.
+#[derive(PartialEq, Eq, Hash)]
+struct Command {
+    client: ClientNumber,
+    slot: u16,
+    key: Option<Box<str>>,
+    write: Option<u64>,
+}
+
 #[derive(Default)]
 pub(super) struct Redirects {
-    /// When each was sent, and to which node, by its program, its slot and the digest of a write.
-    waiting: FxHashMap<(ClientNumber, u16, Option<u64>), VecDeque<(u64, NodeNumber)>>,
+    /// When each was sent, and to which node.
+    waiting: FxHashMap<Command, VecDeque<(u64, NodeNumber)>>,
     given_up: usize,
 }
 
@@ -22,7 +34,12 @@ impl Redirects {
         else {
             return;
         };
-        let key = (attempt.client, slot, attempt.write);
+        let key = Command {
+            client: attempt.client,
+            slot,
+            key: attempt.key.clone(),
+            write: attempt.write,
+        };
         if let Some(waiting) = self.waiting.get_mut(&key) {
             let late = waiting.partition_point(|(sent_us, _)| is_late(*sent_us, at_us));
             self.given_up += waiting.drain(..late).count();
@@ -42,7 +59,7 @@ impl Redirects {
         let waiting = self.waiting.values().flatten();
         self.given_up
             + waiting
-                .filter(|(sent_us, _)| is_late(*sent_us, end_us))
+                .filter(|(sent_us, _)| end_us.saturating_sub(*sent_us) > AT_END_US)
                 .count()
     }
 }

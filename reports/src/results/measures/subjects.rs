@@ -25,7 +25,7 @@ pub(super) const GAPS: [(AnyMeasure, bool); 2] =
 const SILENT: &str =
     "it paused for unusually long, and no run without faults shows whether it always does";
 
-const ENDED_EARLY: &str = "it had ended before the first fault";
+const ENDED_EARLY: &str = "its work had ended before the first fault";
 
 /// What one run gives to a limit.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -182,7 +182,7 @@ struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
     waits: LiteMap<AnyMeasure, Length>,
-    /// Whether it is a program that had ended before the first fault.
+    /// Whether it is a program whose work had ended before the first fault.
     has_ended_early: bool,
 }
 

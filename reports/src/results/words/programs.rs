@@ -44,9 +44,10 @@ impl Late {
                 "{shard}'s shard was back after {outage}, but {name} still waited for {}.",
                 names.node(node)
             ),
-            Meanwhile::Pauses => {
-                say!("{shard}'s shard was back after {outage}, but {name} did not try it again.")
-            }
+            Meanwhile::Pauses(us) => say!(
+                "{shard}'s shard was back after {outage}, but {name} then did not try it for {}.",
+                time(us)
+            ),
         }
     }
 }

@@ -17,6 +17,7 @@ pub use fates::{Executed, Fate, fates};
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
 pub use patterns::{Pattern, Patterns};
 pub use repeats::{Doubt, Harm, Repeat, repeats};
+pub use rhythm::exceeds;
 pub use routes::{HeldUp, Routes};
 pub use series::{Failing, Keys, Kind, Sent, Stop, Symptom};
 pub use silences::unusual_pauses;

@@ -46,3 +46,9 @@ impl Rhythm {
         at_us <= overdue_us.saturating_add(JITTER_US)
     }
 }
+
+/// Whether a pause is longer than another one by more than half.
+#[must_use]
+pub const fn exceeds(pause_us: u64, other_us: u64) -> bool {
+    pause_us > other_us.saturating_add(other_us / 2)
+}

@@ -5,7 +5,7 @@ use redrill_node::SlotRange;
 use tiny_sort::stable::sort_by_key;
 
 use super::rhythm::Rhythm;
-use crate::log::attempt::{Attempt, End, WithoutFaults};
+use crate::log::attempt::{Attempt, End};
 use crate::log::trace::{ClientNumber, NodeNumber};
 
 /// A shard has the number of the node that owned its slots at the start.
@@ -18,10 +18,10 @@ pub struct Routes {
 
 /// The reads or the writes of a program in one shard.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Usage {
-    client: ClientNumber,
-    shard: NodeNumber,
-    is_write: bool,
+pub(super) struct Usage {
+    pub(super) client: ClientNumber,
+    pub(super) shard: Option<NodeNumber>,
+    pub(super) is_write: bool,
 }
 
 /// A command that a failed connect has held up.
@@ -91,12 +91,10 @@ impl Routes {
         shard: Option<NodeNumber>,
         is_write: bool,
     ) -> bool {
-        let route = shard.and_then(|shard| {
-            self.routes.get(&Usage {
-                client,
-                shard,
-                is_write,
-            })
+        let route = self.routes.get(&Usage {
+            client,
+            shard,
+            is_write,
         });
         route.is_some_and(|route| route.is_finished)
     }
@@ -110,7 +108,7 @@ impl Routes {
         };
         let usage = Usage {
             client: attempt.client,
-            shard,
+            shard: Some(shard),
             is_write: attempt.write.is_some(),
         };
         let mut rhythm = Rhythm::starting(at_us);
@@ -123,10 +121,7 @@ impl Routes {
             slot,
             rhythm,
             is_wanted: attempt.has_failed() || attempt.may_block,
-            is_finished: matches!(
-                attempt.without_faults,
-                Some(WithoutFaults::Ends | WithoutFaults::Replaced)
-            ),
+            is_finished: attempt.is_last_needed(),
         };
         self.routes.insert(usage, route);
         // If the program reads the shard while its writes are overdue, it has stopped writing, and the other way round.

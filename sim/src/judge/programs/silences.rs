@@ -6,20 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Routes;
 use super::comparison::SIGNIFICANT;
-use super::rhythm::JITTER_US;
-use crate::log::attempt::{Attempt, End, Purpose, WithoutFaults};
+use super::rhythm::{JITTER_US, exceeds};
+use super::routes::{Routes, Usage};
+use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::hidden_event::Silence;
-use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
-
-/// The reads or the writes of a program in one shard.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Usage {
-    client: ClientNumber,
-    shard: Option<NodeNumber>,
-    is_write: bool,
-}
+use crate::log::trace::{ClientNumber, Event, Phase, ProcessChange, Record, Trace};
 
 #[derive(Clone, Copy, Default, Debug)]
 struct Habit {
@@ -30,6 +22,8 @@ struct Habit {
     /// The longest pause that was no [`Pause`].
     usual_us: u64,
     longest_us: u64,
+    /// Before its first command. A slow start says nothing about its rhythm.
+    first_pause_us: u64,
     /// From its last command to the end of the load.
     last_pause_us: u64,
     /// Whether the comparison of its last command has shown that no more were to come.
@@ -42,6 +36,7 @@ struct Pause {
     silence: Silence,
     /// Whether no attempt has ended it.
     is_last: bool,
+    is_first: bool,
 }
 
 /// How the programs of a run have used the shards.
@@ -115,7 +110,12 @@ impl Habits {
         let is_done = own.is_finished
             || !exceeds(length_us, calm.last_pause_us)
                 && calm.commands < own.commands + SIGNIFICANT;
-        !exceeds(length_us, calm.longest_us) || pause.is_last && is_done
+        let like_us = if pause.is_first {
+            calm.first_pause_us
+        } else {
+            0
+        };
+        !exceeds(length_us, calm.longest_us.max(like_us)) || pause.is_last && is_done
     }
 
     fn observe(&mut self, attempt: &Attempt, at_us: u64) {
@@ -143,9 +143,7 @@ impl Habits {
             habit.slot = slot;
             habit.commands += 1;
             habit.idle_since_us = if is_served { attempt.ended_us } else { None };
-            habit.is_finished = attempt
-                .without_faults
-                .is_some_and(|shown| shown != WithoutFaults::GoesOn);
+            habit.is_finished = attempt.is_last_needed();
         });
     }
 
@@ -193,8 +191,11 @@ impl Habits {
             return;
         };
         let length_us = to_us.saturating_sub(from_us);
+        let is_first = habit.commands == 0;
         if is_last {
             habit.last_pause_us = length_us;
+        } else if is_first {
+            habit.first_pause_us = length_us;
         } else {
             habit.longest_us = habit.longest_us.max(length_us);
         }
@@ -203,7 +204,9 @@ impl Habits {
             fault_us < to_us && !is_unusual(fault_us.saturating_sub(from_us), habit.usual_us)
         });
         if !(follows_fault && is_unusual(length_us, habit.usual_us)) {
-            habit.usual_us = habit.usual_us.max(length_us);
+            if !is_first {
+                habit.usual_us = habit.usual_us.max(length_us);
+            }
             return;
         }
         let silence = Silence {
@@ -218,15 +221,11 @@ impl Habits {
             usage,
             silence,
             is_last,
+            is_first,
         });
     }
 }
 
 const fn is_unusual(pause_us: u64, usual_us: u64) -> bool {
     pause_us >= JITTER_US && exceeds(pause_us, usual_us)
-}
-
-/// By more than half.
-const fn exceeds(pause_us: u64, other_us: u64) -> bool {
-    pause_us > other_us.saturating_add(other_us / 2)
 }

@@ -44,6 +44,7 @@ fn draw(seed: u64) -> (Settings, String) {
             .choose(&mut dice)
             .unwrap(),
         pause_ms: *[50, 50, 200].choose(&mut dice).unwrap(),
+        start_ms: *[0, 0, 0, 3000].choose(&mut dice).unwrap(),
     };
     let lasts_ms = dice.random_range(300..8000);
     let faults = [
@@ -58,7 +59,7 @@ fn draw(seed: u64) -> (Settings, String) {
         "run = 'CLUSTER FAILOVER', on = 'r1'".to_owned(),
     ];
     let (at_ms, fault) = (
-        dice.random_range(500..3000),
+        settings.start_ms + dice.random_range(500..3000),
         faults.choose(&mut dice).unwrap(),
     );
     let drill = format!(
@@ -162,6 +163,11 @@ fn the_measures_of_a_program_agree_with_its_own_count() {
             &seeds[..seeds.len().min(20)]
         );
     }
+    let bounds = by_verdict.get(&Verdict::Bound("gap")).map_or(0, Vec::len);
+    assert!(
+        bounds <= seeds.len().div_ceil(20),
+        "more than 5 % of the gaps are only bounds"
+    );
     if let Some((Verdict::Wrong(what), seeds)) = by_verdict.last_key_value() {
         let (seed, next) = (seeds[0], seeds[0] + 1);
         panic!(

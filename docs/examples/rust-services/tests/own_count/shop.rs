@@ -29,6 +29,7 @@ pub struct Settings {
     /// How long it waits before it connects anew.
     pub reconnect_ms: Option<u32>,
     pub pause_ms: u64,
+    pub start_ms: u64,
 }
 
 #[derive(Default, Debug, Serialize, Deserialize)]
@@ -47,6 +48,7 @@ pub fn run(cluster: ProgramCluster, settings: Settings) -> Result<()> {
     let (sender, results) = std::sync::mpsc::channel();
     let start = Instant::now();
     std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_millis(settings.start_ms));
         let mut add = connect(cluster, settings).unwrap();
         for id in (0..).take_while(|_| !cluster.is_over()) {
             let _ = sender.send((id, add(id), start.elapsed().as_secs_f64() * 1000.0));

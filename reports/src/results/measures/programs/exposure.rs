@@ -1,5 +1,6 @@
 //! Whether the faults of a run can have touched a program at all. Otherwise a test is green without a reason.
 
+use redrill_node::SlotRange;
 use redrill_sim::judge::programs::Life;
 use redrill_sim::log::attempt::{Attempt, Purpose};
 
@@ -8,51 +9,87 @@ use crate::history::History;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Exposure {
-    /// No shard has failed, or the result comes from a file.
+    /// The run has no fault, or the result comes from a file.
     #[default]
     Unknown,
-    /// A shard that it uses has failed, or had a failover.
+    /// A fault has hit the program, or a shard that it uses.
     Hit,
+    /// It has ended before the first fault, or has had nothing more to send.
     EndedEarly,
-    /// Only shards have failed that it never uses. It uses this key.
+    /// Only shards were hit that it never uses. It uses this key.
     Spared(String),
 }
 
 impl Program<'_> {
     pub(super) fn exposure(&self, history: &History<'_>) -> Exposure {
-        if matches!(self.standing.life, Life::Ended(ended_us) if self.is_before_faults(ended_us)) {
+        if self.has_ended_early(history) {
             return Exposure::EndedEarly;
         }
-        let outages = history.notable_outages();
-        let own = outages.filter(|outage| !outage.main.state.is_knock_on());
-        let of_failovers = history
-            .failovers
-            .iter()
-            .map(|failover| &failover.promotion.slots);
-        let failed = Vec::from_iter(
-            own.map(|outage| &outage.slots)
-                .chain(of_failovers)
-                .flatten(),
-        );
+        let hit = hit_slots(history);
         let attempts = self.fates.iter().map(|fate| fate.attempt);
         let mut work = attempts.filter(|attempt| attempt.purpose == Purpose::Work);
         let is_hit = |attempt: &Attempt| {
             let slot = attempt.slot;
-            slot.is_some_and(|slot| failed.iter().any(|slots| slots.contains(slot)))
+            slot.is_some_and(|slot| hit.iter().any(|slots| slots.contains(slot)))
         };
-        if work.clone().any(is_hit) {
+        let mut faults = history.nodes.faults.sources.values();
+        let is_target = faults.any(|(fault, _)| {
+            let targets = fault.targets(self.trace);
+            targets.is_some_and(|targets| targets.clients.contains(&self.client))
+        });
+        if is_target || work.clone().any(is_hit) {
             return Exposure::Hit;
         }
         match work.find_map(|attempt| attempt.key.as_deref()) {
-            Some(key) if !failed.is_empty() => Exposure::Spared(key.to_owned()),
+            Some(key) if !hit.is_empty() => Exposure::Spared(key.to_owned()),
             Some(_) | None => Exposure::Unknown,
         }
     }
 
-    pub(super) fn is_before_faults(&self, at_us: u64) -> bool {
+    /// A check after the drill is no work under faults.
+    fn has_ended_early(&self, history: &History<'_>) -> bool {
         let mut records = self.trace.records.iter();
         let first = records
             .find(|record| record.event.fault().is_some() && record.at_us >= self.times.formed_us);
-        self.standing.has_worked && first.is_some_and(|fault| fault.at_us > at_us)
+        let (Some(fault), true) = (first, self.standing.has_worked) else {
+            return false;
+        };
+        if matches!(self.standing.life, Life::Ended(ended_us) if ended_us < fault.at_us) {
+            return true;
+        }
+        let mut holds = history.clients.holds.iter();
+        let mut under_faults = self.fates.iter().filter(|fate| {
+            let is_over = fate
+                .attempt
+                .ended_us
+                .is_some_and(|ended_us| ended_us < fault.at_us);
+            !is_over && fate.sent_us < self.times.load_end_us()
+        });
+        self.standing.unread.is_none()
+            && self.standing.stops.iter().all(|stop| !stop.is_for_good())
+            && !holds.any(|hold| hold.client == self.client)
+            && !under_faults.any(|fate| fate.attempt.purpose == Purpose::Work)
     }
+}
+
+/// Those of the shards that have failed. If none has, those of the shards with a node that a fault has hit.
+fn hit_slots(history: &History<'_>) -> Vec<SlotRange> {
+    let outages = history.notable_outages();
+    let own = outages.filter(|outage| !outage.main.state.is_knock_on());
+    let failovers = history.failovers.iter();
+    let failed = own
+        .map(|outage| &outage.slots)
+        .chain(failovers.map(|failover| &failover.promotion.slots));
+    let failed = Vec::from_iter(failed.flatten().copied());
+    if !failed.is_empty() {
+        return failed;
+    }
+    let faults = history.nodes.faults.sources.values();
+    let targets = faults.filter_map(|(fault, _)| fault.targets(history.trace));
+    let nodes = &history.trace.header.nodes;
+    let shards = targets.flat_map(|targets| &targets.nodes).map(|node| {
+        let master = nodes[usize::from(*node)].replica_of.unwrap_or(*node);
+        &nodes[usize::from(master)]
+    });
+    shards.flat_map(|first| &first.slots).copied().collect()
 }

@@ -8,7 +8,7 @@ mod verdict;
 use std::cell::LazyCell;
 
 use redrill_sim::checkers::Findings;
-use redrill_sim::judge::programs::{Fate, Life, Patterns, Standing, cut_short, fates};
+use redrill_sim::judge::programs::{Fate, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
@@ -185,12 +185,9 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
         has_error,
         is_down,
     };
-    let results = programs.iter().filter_map(|program| {
-        Some(ProgramResult {
-            exposure: program.exposure(history),
-            ..program.result(around)?
-        })
-    });
+    let results = programs
+        .iter()
+        .filter_map(|program| program.result(around, program.exposure(history)));
     results.collect()
 }
 
@@ -236,7 +233,7 @@ struct Program<'a> {
 
 impl Program<'_> {
     /// `None` if the log has nothing about it, as an older one.
-    fn result(&self, around: Surroundings) -> Option<ProgramResult> {
+    fn result(&self, around: Surroundings, exposure: Exposure) -> Option<ProgramResult> {
         let mut problems = self.errors();
         if problems.is_empty() && self.info.must_work {
             let problem = self.problem_in_commands(around);
@@ -265,11 +262,12 @@ impl Program<'_> {
         Some(ProgramResult {
             failures,
             unknown,
-            notes: [self.notes(), not_checked.clone()].concat(),
+            notes: [self.notes(&exposure), not_checked.clone()].concat(),
             problems,
             not_checked,
             unchecked_commands,
             cut_short,
+            exposure,
             repeated_writes: Some(self.repeated_writes()),
             ..self.counts()
         })
@@ -308,7 +306,7 @@ impl Program<'_> {
         result
     }
 
-    fn notes(&self) -> Vec<String> {
+    fn notes(&self, exposure: &Exposure) -> Vec<String> {
         let name = &self.info.name;
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
@@ -321,16 +319,7 @@ impl Program<'_> {
         if self.info.must_work && hidden.any(|event| *event == HiddenEvent::RanWithoutFaults) {
             notes.push(format!("{name} also ran without faults, for a comparison."));
         }
-        let last = (self.fates.iter()).rfind(|it| it.attempt.purpose == Purpose::Work);
-        let is_before = |at_us: u64| self.is_before_faults(at_us);
-        if matches!(self.standing.life, Life::Ended(ended_us) if is_before(ended_us)) {
-            notes.push(format!("{name} had ended before the first fault."));
-        } else if self.standing.unread.is_none()
-            && self.standing.failing.is_none()
-            && last
-                .and_then(|it| it.attempt.ended_us)
-                .is_some_and(is_before)
-        {
+        if *exposure == Exposure::EndedEarly {
             notes.push(format!(
                 "{name} sent no data command after the first fault."
             ));

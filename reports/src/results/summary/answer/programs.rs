@@ -3,7 +3,7 @@
 use super::{Assessment, Shown};
 use crate::results::facts::{Late, OwnFigures, Trouble};
 use crate::results::measures::programs::{ProblemKind, worst};
-use crate::results::words::{Said, programs};
+use crate::results::words::{Said, paragraph, programs};
 
 /// The others are in `--details`.
 const MOST: usize = 2;
@@ -76,6 +76,16 @@ impl<'a> Assessment<'a> {
             all.extend(run.lateness(own).map(|late| late.said(names)));
         }
         all
+    }
+
+    /// For the warning of a passing test. `None` if the drill has no program.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn losses_of_programs(&self) -> Option<String> {
+        let shown = self
+            .shown_runs()
+            .find(|run| !run.facts.programs.is_empty())?;
+        Some(paragraph(&self.losses_by_client(shown))).filter(|text| !text.is_empty())
     }
 
     /// Those of each program, and then those of the other clients.

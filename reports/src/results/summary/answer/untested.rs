@@ -27,7 +27,7 @@ impl Assessment<'_> {
         let all = by_program.values().flatten();
         let has_tested_program = all
             .clone()
-            .any(|exposure| **exposure != Exposure::EndedEarly);
+            .any(|exposure| matches!(exposure, Exposure::Hit | Exposure::Spared(_)));
         let each = by_program.iter().filter_map(|(name, exposures)| {
             if exposures.contains(&&Exposure::Hit) {
                 return None;
