@@ -104,10 +104,18 @@ fn mark_overtaken(fates: &mut [Fate<'_>]) {
         let usage = (fate.attempt.client, fate.attempt.slot);
         starts_us.entry(usage).or_default().push(fate.sent_us);
     }
+    // A retry continues the wait of an attempt that is still open.
+    let mut waits = FxHashMap::default();
     for fate in fates.iter_mut().filter(|fate| is_work(fate)) {
         let attempt = fate.attempt;
+        let same = (attempt.client, attempt.slot, attempt.write);
+        let since_us = match waits.get(&same) {
+            Some(&(since_us, ended_us)) if ended_us > Some(fate.sent_us) => since_us,
+            Some(_) | None => fate.sent_us,
+        };
+        waits.insert(same, (since_us, attempt.ended_us));
+        let late_us = since_us.saturating_add(LATE_US).max(fate.sent_us + 1);
         let all = &starts_us[&(attempt.client, attempt.slot)];
-        let late_us = fate.sent_us.saturating_add(LATE_US);
         let next_us = all.get(all.partition_point(|sent_us| *sent_us < late_us));
         fate.is_overtaken = !attempt.is_unanswered()
             && !attempt.may_block
