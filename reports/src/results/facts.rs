@@ -509,7 +509,7 @@ pub(crate) struct OwnFigures {
     /// The longest, if it was notable.
     pub(crate) standstill: Option<Standstill>,
     pub(crate) lost: u64,
-    /// Further lost writes, which it may have given up before their acknowledgement.
+    /// Those of them that it may have given up before their acknowledgement.
     pub(crate) lost_late: u64,
 }
 

@@ -198,7 +198,7 @@ fn a_reply_that_a_program_may_have_given_up_is_neither_a_success_nor_a_loss() {
         );
         assert_eq!(of("lost").measured, Some(1.0), "{text}");
         assert_eq!(
-            text.contains("2 writes were acknowledged only after shop had gone on"),
+            text.contains("The reply to 2 of them came late"),
             has_timeout,
             "{text}"
         );

@@ -106,3 +106,22 @@ fn an_error_inside_a_timeout_fails_the_run() {
         "{outcome}"
     );
 }
+
+#[test]
+fn a_reader_meets_no_limit_for_writes_with_the_data_that_it_has_put_there_first() {
+    let limits = "duration = '8s'\nprogram = [{ name = 'shop' }]
+        expect.client.shop = { read-gap = 'max < 6s', write-gap = 'max < 6s' }";
+    let drill = killing_m1(limits).client("shop", |cluster| async move {
+        write_once(cluster.clone()).await;
+        while !cluster.is_over() {
+            if Link::to(0, &cluster).send("GET orders").await.is_err() {
+                let _ = Link::to(3, &cluster).send("GET orders").await;
+            }
+            pause(100).await;
+        }
+    });
+    let outcome = drill.simulate(&|_| ()).unwrap();
+    let limits = outcome.summary.expectations.iter();
+    let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
+    assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
+}

@@ -5,7 +5,7 @@
 use redrill_sim::judge::programs::{exceeds, unusual_pauses};
 use redrill_sim::log::attempt::Purpose;
 use redrill_sim::log::hidden_event::{HiddenEvent, Silence};
-use redrill_sim::trace::{Event, NodeNumber, Trace};
+use redrill_sim::trace::{Event, NodeNumber, Record, Trace};
 use rustc_hash::FxHashMap;
 
 use super::{ClientError, Clients, Finished, IDLE_US};
@@ -74,6 +74,24 @@ impl Clients {
 }
 
 impl History<'_> {
+    pub(crate) fn first_fault_us(&self) -> Option<u64> {
+        let mut records = self.trace.records.iter();
+        let is_meant = |record: &&Record| {
+            record.event.fault().is_some() && record.at_us >= self.times.formed_us
+        };
+        Some(records.find(is_meant)?.at_us)
+    }
+
+    /// Whether all writes, or all reads, were over before the first fault.
+    pub(crate) fn has_ceased_early(&self, is_write: bool) -> bool {
+        let all = self.clients.all(is_write).iter();
+        let mut of_load = all.filter(|operation| operation.issued_us < self.times.load_end_us());
+        let last_us = of_load.next_back().map(|operation| operation.at_us);
+        last_us
+            .zip(self.first_fault_us())
+            .is_some_and(|(last_us, fault_us)| last_us < fault_us)
+    }
+
     /// Whether a program had an unusual pause, and no run without faults shows what it means.
     pub(crate) fn has_unexplained_silence(&self, is_write: bool) -> bool {
         let is_meant = |pause: Silence| {

@@ -45,7 +45,11 @@ pub(super) fn of(history: &History<'_>, attempts: &[(u64, &Attempt)], late: Span
 }
 
 fn longest_pause_us(attempts: &[(u64, &Attempt)], late: Span) -> u64 {
-    let starts_us = attempts.iter().map(|(sent_us, _)| *sent_us);
+    // A library that only reads the slots again has not tried the shard.
+    let tries = attempts
+        .iter()
+        .filter(|(_, attempt)| attempt.purpose == Purpose::Work || attempt.has_failed());
+    let starts_us = tries.map(|(sent_us, _)| *sent_us);
     let within = starts_us.filter(|sent_us| (late.from_us..late.to_us).contains(sent_us));
     let all_us = Vec::from_iter([late.from_us].into_iter().chain(within).chain([late.to_us]));
     all_us

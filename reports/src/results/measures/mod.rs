@@ -258,9 +258,7 @@ impl Measures {
         let programs = programs::all(history, findings, is_down);
         let operations = tally.operations.sum();
         let doubt = programs::doubt_of_failures(history, &programs);
-        if let (Some(why), true) = (doubt, operations.ok == operations.total) {
-            lower_bounds.insert(AnyMeasure::FailedOperations, why.to_owned());
-        }
+        lower_bounds.extend(doubt.map(|why| (AnyMeasure::FailedOperations, why.to_owned())));
         let doubt = programs::doubt_of_repeats(trace, &programs);
         lower_bounds.extend(doubt.map(|why| (AnyMeasure::RepeatedWrites, why)));
         let mut measures = Self {

@@ -60,7 +60,7 @@ fn of(trace: &Trace, findings: &Findings, client: ClientNumber, lost_late: u64) 
     OwnFigures {
         client,
         standstill: longer_read.or(write),
-        lost: count(lost.filter(|lost| lost.client == client)) - lost_late,
+        lost: count(lost.filter(|lost| lost.client == client)),
         lost_late,
     }
 }

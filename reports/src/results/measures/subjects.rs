@@ -27,6 +27,9 @@ const SILENT: &str =
 
 const ENDED_EARLY: &str = "its work had ended before the first fault";
 
+const NO_WRITE: &str = "it wrote nothing after the first fault, so limit its read-gap";
+const NO_READ: &str = "it read nothing after the first fault, so limit its write-gap";
+
 /// What one run gives to a limit.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Sample {
@@ -182,8 +185,8 @@ struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
     waits: LiteMap<AnyMeasure, Length>,
-    /// Whether it is a program whose work had ended before the first fault.
-    has_ended_early: bool,
+    /// The measures of a program for which it had done its work before the first fault.
+    untested: LiteMap<AnyMeasure, &'static str>,
 }
 
 impl Parts<'_> {
@@ -216,8 +219,8 @@ impl Parts<'_> {
         let all = Vec::from_iter(programs_for(self.trace, measure, subject));
         let mut tested = all.clone();
         tested.retain(|program| {
-            measure == AnyMeasure::LostAckedWrites
-                || !self.part(program).is_some_and(|part| part.has_ended_early)
+            let part = self.part(program);
+            !part.is_some_and(|part| part.untested.contains_key(&measure))
         });
         if tested.is_empty() { all } else { tested }
     }
@@ -317,6 +320,24 @@ fn leave_out_overtaken(measures: &mut Measures) {
     }
 }
 
+/// The faults can still lose what a program has written before them.
+fn untested(history: &History<'_>, measures: &Measures) -> LiteMap<AnyMeasure, &'static str> {
+    let (Some(_), [program]) = (history.part.client, &measures.programs[..]) else {
+        return LiteMap::new();
+    };
+    if program.exposure == Exposure::EndedEarly {
+        let all = AnyMeasure::ALL.iter().copied();
+        let others = all.filter(|measure| *measure != AnyMeasure::LostAckedWrites);
+        return others.map(|measure| (measure, ENDED_EARLY)).collect();
+    }
+    let ceased = GAPS
+        .into_iter()
+        .filter(|(_, is_write)| history.has_ceased_early(*is_write));
+    ceased
+        .map(|(gap, is_write)| (gap, if is_write { NO_WRITE } else { NO_READ }))
+        .collect()
+}
+
 impl MeasuredPart {
     fn of(trace: &Trace, findings: &Findings, subject: &Subject) -> Option<Self> {
         let part = part_of(trace, subject)?;
@@ -359,21 +380,14 @@ impl MeasuredPart {
                 measures.mark_incomplete(gap, SILENT.to_owned());
             }
         }
-        let has_ended_early = measures
-            .programs
-            .iter()
-            .any(|program| part.client.is_some() && program.exposure == Exposure::EndedEarly);
-        if has_ended_early {
-            // The faults can still lose what it has written.
-            let untested = AnyMeasure::ALL.iter().copied();
-            for measure in untested.filter(|measure| *measure != AnyMeasure::LostAckedWrites) {
-                measures.mark_incomplete(measure, ENDED_EARLY.to_owned());
-            }
+        let untested = untested(&history, &measures);
+        for (measure, why) in untested.iter() {
+            measures.mark_incomplete(*measure, (*why).to_owned());
         }
         Some(Self {
             measures,
             waits,
-            has_ended_early,
+            untested,
         })
     }
 

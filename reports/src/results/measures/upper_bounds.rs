@@ -24,9 +24,9 @@ pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeas
 fn most_failed(history: &History<'_>, measures: &Measures) -> Option<f64> {
     let overtaken: u64 = measures.programs.iter().map(|own| own.overtaken).sum();
     let operations = &measures.operations;
-    let is_bounded =
-        overtaken > 0 && operations.ok == operations.total && history.clients.holds.is_empty();
-    is_bounded.then(|| overtaken as f64 / operations.total as f64)
+    let most = (operations.total - operations.ok + overtaken).min(operations.total);
+    let is_bounded = overtaken > 0 && history.clients.holds.is_empty();
+    is_bounded.then(|| most as f64 / operations.total as f64)
 }
 
 fn most_us(history: &History<'_>, is_write: bool) -> Option<u64> {

@@ -74,7 +74,7 @@ impl Names {
             .map_or("an unknown node", String::as_str)
     }
 
-    pub(super) fn client(&self, client: ClientNumber) -> &str {
+    pub(crate) fn client(&self, client: ClientNumber) -> &str {
         self.clients
             .get(usize::from(client))
             .map_or("an unknown client", String::as_str)

@@ -3,7 +3,7 @@
 use redrill_sim::trace::ClientNumber;
 
 use super::lead::share;
-use super::{Names, Said, plural, time, was};
+use super::{Names, Said, plural, time};
 use crate::results::facts::{Late, Meanwhile, Standstill};
 use crate::results::measures::programs::ProgramResult;
 use crate::text::grouped;
@@ -68,11 +68,11 @@ pub(crate) fn lost_in_runs(client: ClientNumber, losses: &[u64], all: u64, names
 }
 
 pub(crate) fn lost_late(client: ClientNumber, most: u64, runs: usize, names: &Names) -> Said {
-    let bound = if runs > 1 { "Up to " } else { "" };
-    let (name, s, was) = (names.client(client), plural(most), was(most));
+    let bound = if runs > 1 { "up to " } else { "" };
     say!(
-        "{bound}{} write{s} {was} acknowledged only after {name} had gone on, and then lost. With a timeout, {name} saw an error instead.",
-        grouped(most)
+        "The reply to {bound}{} of them came late: if {} has a timeout, it saw an error instead.",
+        grouped(most),
+        names.client(client)
     )
 }
 

@@ -9,14 +9,14 @@ use crate::history::History;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) enum Exposure {
-    /// The run has no fault, or the result comes from a file.
+    /// It has no key, the faults have no shard, or the result comes from a file.
     #[default]
     Unknown,
     /// A fault has hit the program, or a shard that it uses.
     Hit,
     /// It has ended before the first fault, or has had nothing more to send.
     EndedEarly,
-    /// Only shards were hit that it never uses. It uses this key.
+    /// No shard was hit that it uses. It uses this key.
     Spared(String),
 }
 
@@ -41,20 +41,19 @@ impl Program<'_> {
             return Exposure::Hit;
         }
         match work.find_map(|attempt| attempt.key.as_deref()) {
-            Some(key) if !hit.is_empty() => Exposure::Spared(key.to_owned()),
+            Some(key) if !hit.is_empty() || history.first_fault_us().is_none() => {
+                Exposure::Spared(key.to_owned())
+            }
             Some(_) | None => Exposure::Unknown,
         }
     }
 
     /// A check after the drill is no work under faults.
     fn has_ended_early(&self, history: &History<'_>) -> bool {
-        let mut records = self.trace.records.iter();
-        let first = records
-            .find(|record| record.event.fault().is_some() && record.at_us >= self.times.formed_us);
-        let (Some(fault), true) = (first, self.standing.has_worked) else {
+        let (Some(fault_us), true) = (history.first_fault_us(), self.standing.has_worked) else {
             return false;
         };
-        if matches!(self.standing.life, Life::Ended(ended_us) if ended_us < fault.at_us) {
+        if matches!(self.standing.life, Life::Ended(ended_us) if ended_us < fault_us) {
             return true;
         }
         let mut holds = history.clients.holds.iter();
@@ -62,7 +61,7 @@ impl Program<'_> {
             let is_over = fate
                 .attempt
                 .ended_us
-                .is_some_and(|ended_us| ended_us < fault.at_us);
+                .is_some_and(|ended_us| ended_us < fault_us);
             !is_over && fate.sent_us < self.times.load_end_us()
         });
         self.standing.unread.is_none()

@@ -130,7 +130,9 @@ impl<'a> Assessment<'a> {
         let total: u64 = self.measures().map(|run| run.operations.total).sum();
         let failed = total - self.measures().map(|run| run.operations.ok).sum::<u64>();
         if failed == 0 {
-            all.push(lead::no_failed_command(total));
+            // A library may have failed them without an attempt.
+            let has_standstill = self.shown_runs().any(Shown::has_standstill);
+            all.extend((!has_standstill).then(|| lead::no_failed_command(total)));
         } else if self.runs.len() > 1 {
             all.push(rows::failed_commands(failed, total, &[]));
         } else if is_about_clients(run) {

@@ -2,7 +2,7 @@
 
 use super::{Assessment, Shown};
 use crate::results::facts::{Late, OwnFigures, Trouble};
-use crate::results::measures::programs::{ProblemKind, worst};
+use crate::results::measures::programs::{Exposure, ProblemKind, ProgramResult, worst};
 use crate::results::words::{Said, paragraph, programs};
 
 /// The others are in `--details`.
@@ -15,7 +15,7 @@ impl<'a> Shown<'a> {
     }
 
     /// If that is why it stood still for so long.
-    fn lateness(self, own: &OwnFigures) -> Option<&'a Late> {
+    pub(super) fn lateness(self, own: &OwnFigures) -> Option<&'a Late> {
         let standstill = own.standstill?;
         self.facts.asides.iter().find_map(|aside| {
             let Trouble::LateProgram(late) = &aside.trouble else {
@@ -30,6 +30,21 @@ impl<'a> Shown<'a> {
     pub(super) fn has_late_program(self) -> bool {
         let first = self.facts.programs.first();
         first.is_some_and(|own| self.lateness(own).is_some())
+    }
+
+    /// Whether the trouble is with a program, so that no change of the cluster would end it.
+    pub(super) fn blames_program(self) -> bool {
+        let is_at_fault = |program: &ProgramResult| {
+            !program.problems.is_empty() || program.exposure == Exposure::EndedEarly
+        };
+        self.has_late_program() || self.measures.programs.iter().any(is_at_fault)
+    }
+
+    pub(super) fn has_standstill(self) -> bool {
+        self.facts
+            .programs
+            .iter()
+            .any(|own| own.standstill.is_some())
     }
 
     /// Whether its worst problem is only that a late program never recovered.
@@ -49,12 +64,7 @@ impl<'a> Shown<'a> {
 
     /// The writes that the clients of the workload have lost.
     fn lost_by_others(self) -> u64 {
-        let own: u64 = self
-            .facts
-            .programs
-            .iter()
-            .map(|own| own.lost + own.lost_late)
-            .sum();
+        let own: u64 = self.facts.programs.iter().map(|own| own.lost).sum();
         self.measures.lost_acked_writes - own
     }
 }

@@ -75,8 +75,7 @@ impl Assessment<'_> {
                     .then_some(Remedy::WhatHelps),
             );
         }
-        // No change of the cluster wakes a program up.
-        if run.has_late_program() || all.iter().any(|remedy| *remedy != Remedy::WhatHelps) {
+        if run.blames_program() || all.iter().any(|remedy| *remedy != Remedy::WhatHelps) {
             all.retain(|remedy| *remedy != Remedy::WhatHelps);
         }
         all.dedup();

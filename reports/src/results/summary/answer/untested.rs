@@ -2,27 +2,31 @@
 
 use indexmap::IndexMap;
 
-use super::Assessment;
-use crate::results::facts::Trouble;
+use super::{Assessment, Shown};
+use crate::results::facts::{Late, Standstill};
 use crate::results::measures::programs::Exposure;
 use crate::results::words::{Said, paragraph, programs};
 
 /// A library that sleeps between its retries is late by less, µs.
 const STUCK_US: u64 = 10_000_000;
 
-impl Assessment<'_> {
+impl<'a> Assessment<'a> {
     /// One sentence for each program that no fault of any run has hit.
     pub(in crate::results::summary) fn spared_programs(&self) -> Vec<Said> {
         let mut by_program = IndexMap::<&str, Vec<&Exposure>>::new();
+        let late = Vec::from_iter(
+            self.late_programs()
+                .map(|(late, _, run)| run.facts.names.client(late.standstill.client)),
+        );
         for program in self.measures().flat_map(|run| &run.programs) {
-            let exposures = by_program.entry(&program.name).or_default();
             // A fault has stopped it, if only through another shard.
-            let has_failed = !program.failures.is_empty();
-            exposures.push(if has_failed {
+            let is_stopped = !program.failures.is_empty() || late.contains(&&*program.name);
+            let exposure = if is_stopped {
                 &Exposure::Hit
             } else {
                 &program.exposure
-            });
+            };
+            by_program.entry(&program.name).or_default().push(exposure);
         }
         let all = by_program.values().flatten();
         let has_tested_program = all
@@ -42,24 +46,28 @@ impl Assessment<'_> {
         each.collect()
     }
 
-    /// The longest time in which a program did not use a shard that was back.
+    /// Each with its longest standstill.
+    fn late_programs(&self) -> impl Iterator<Item = (&'a Late, Standstill, Shown<'a>)> {
+        self.shown_runs().flat_map(|run| {
+            let all = run.facts.programs.iter();
+            all.filter_map(move |own| Some((run.lateness(own)?, own.standstill?, run)))
+        })
+    }
+
+    /// The longest time in which a program did not use a shard that was back, if that was long or outlasted the drill.
     #[doc(hidden)]
     #[must_use]
     pub fn stuck_program(&self) -> Option<String> {
-        let asides = self.shown_runs().flat_map(|run| {
-            let all = run.facts.asides.iter();
-            all.filter_map(move |aside| {
-                let Trouble::LateProgram(late) = &aside.trouble else {
-                    return None;
-                };
-                Some((
-                    aside.span.length_us().saturating_sub(late.outage_us),
-                    aside,
-                    run,
-                ))
-            })
+        let stuck = self.late_programs().filter(|(late, standstill, _)| {
+            let length = standstill.length;
+            length.is_lower_bound || length.us >= late.outage_us + STUCK_US
         });
-        let (late_us, aside, run) = asides.max_by_key(|(late_us, ..)| *late_us)?;
-        (late_us >= STUCK_US).then(|| paragraph(&aside.said(&run.facts.names)))
+        let (late, standstill, run) =
+            stuck.max_by_key(|(_, standstill, _)| standstill.length.us)?;
+        let names = &run.facts.names;
+        Some(paragraph(&[
+            standstill.said(false, names),
+            late.said(names),
+        ]))
     }
 }
