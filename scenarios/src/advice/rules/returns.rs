@@ -81,10 +81,18 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
             change.on(layout.name(*layout.running().first()?), [meet(name)]);
         }
         for &node in down.iter().chain(moved).filter(is_meant) {
-            change.on(
-                layout.name(node),
-                until_well(layout, node, moved.contains(&node)),
-            );
+            // Its link stays down until it hears who has replaced its master.
+            let is_orphan = layout.nodes()[node].replica_of.is_some_and(|master| {
+                let is_back =
+                    layout.runs(master) || down.contains(&master) || moved.contains(&master);
+                !is_back && layout.nodes()[master].slots.is_empty()
+            });
+            let acts = if is_orphan {
+                vec![Act::until_serving()]
+            } else {
+                until_well(layout, node, moved.contains(&node))
+            };
+            change.on(layout.name(node), acts);
         }
     }
     (!change.tasks.is_empty()).then_some(change)
