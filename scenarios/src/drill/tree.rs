@@ -284,6 +284,10 @@ fn put_into(
     };
     let count = list.len();
     let index = (next.value.parse::<usize>().ok()).and_then(|index| index.checked_sub(1));
+    if index == Some(count) && after.is_empty() && matches!(value.value, Value::Table(_)) {
+        list.push(value);
+        return Ok(());
+    }
     match index.and_then(|index| list.get_mut(index)) {
         Some(element) => put_into(element, next, after, value),
         None => Err(Draft::error(
