@@ -6,6 +6,9 @@
 pub(crate) mod tests;
 mod words;
 
+#[doc(hidden)]
+pub use self::words::BUSY_THRESHOLD;
+
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;
 
@@ -324,7 +327,9 @@ impl Tuning {
 }
 
 impl Spread {
-    fn of(experiment: Experiment, runs: &[Trial]) -> Option<Self> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(experiment: Experiment, runs: &[Trial]) -> Option<Self> {
         let rare = rare_runs(runs);
         let values = runs.iter().filter(|run| !rare.contains(run)).map(|run| {
             let (value, at_least) = (run.measured_ms?, run.at_least);

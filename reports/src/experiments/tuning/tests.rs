@@ -70,6 +70,7 @@ fn the_advice_is_the_middle_of_the_range_that_does_both() {
     let said = [
         "from 3000 to 6000",
         "Take 4000.",
+        "Keep busy-reply-threshold well below",
         "Today's 15000 does not fit: writes stop for 30.0 s",
     ];
     assert_says(usual(), DrillOutcome::Pass, &said, &["Change nothing"]);

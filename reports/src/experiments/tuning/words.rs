@@ -18,6 +18,14 @@ const USUAL_RUNS: usize = 40;
 /// That of Redis.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
+/// The default of `busy-reply-threshold`.
+const DEFAULT_BUSY_MS: u64 = 5000;
+
+/// What must change with a low node-timeout. `docs/findings/slow-script.md` has the reason.
+#[doc(hidden)]
+pub const BUSY_THRESHOLD: &str =
+    "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.";
+
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
 
@@ -155,6 +163,14 @@ impl Tuning {
                 "Shorten the pauses, allow more time, or accept that the longest pauses cause a failover.".to_owned(),
             ),
             None => {}
+        }
+        let is_new = |value: &u64| Some(*value) != self.data.current_ms;
+        if self
+            .recommended_ms
+            .filter(is_new)
+            .is_some_and(|value| value < 2 * DEFAULT_BUSY_MS)
+        {
+            sentences.push(BUSY_THRESHOLD.to_owned());
         }
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(
@@ -343,10 +359,16 @@ impl Tuning {
         match (is_low, is_high) {
             (None, None) => "",
             (Some(true), Some(true)) => "misses both",
+            (Some(true), _) if self.is_borderline(timeout_ms) => "borderline",
             (Some(true), _) => "too low",
             (_, Some(true)) => "too high",
             _ => "fits",
         }
+    }
+
+    fn is_borderline(&self, timeout_ms: u64) -> bool {
+        self.meets(Experiment::Pause, timeout_ms) == Some(true)
+            && self.lowest_ms.is_none_or(|lowest| timeout_ms < lowest)
     }
 
     fn legend(&self) -> Vec<String> {
@@ -358,6 +380,16 @@ impl Tuning {
             "writes stop: after a master lost power, for clients that retry at once".to_owned(),
             "losing writes: how long a cut-off master took writes that were then lost".to_owned(),
         ];
+        if self
+            .rows
+            .iter()
+            .any(|row| self.is_borderline(row.node_timeout_ms))
+        {
+            lines.push(
+                "borderline: it tolerated the pause in these runs, but a higher value did not"
+                    .to_owned(),
+            );
+        }
         lines.extend(data.current_ms.map(|_| "*: the current value".to_owned()));
         lines.push(how_sure(runs, USUAL_RUNS));
         lines.push(format!(
