@@ -306,6 +306,12 @@ fn a_remedy_has_its_price_and_its_overrides_give_its_figures() {
         timeout.contains("A pause of") && !timeout.contains("replica r1"),
         "{found}"
     );
+    let text = one_line(&found);
+    assert!(
+        text.contains("Not advised: cluster-node-timeout 9000 only outlasts this fault"),
+        "{text}"
+    );
+    assert_eq!(text.matches("busy-reply-threshold").count(), 1, "{text}");
     let best = &found.remedies[0];
     let changed = best
         .set
@@ -321,6 +327,39 @@ fn a_remedy_has_its_price_and_its_overrides_give_its_figures() {
         best.means[&Harm::LostWrites].value
     );
     assert!(!titles(&found).concat().contains("append"), "{found}");
+}
+
+#[test]
+fn a_remedy_is_the_first_answer_of_an_operator_and_holds_beyond_its_drill() {
+    for (keys, advised, objection) in [
+        (
+            "step = [{ at = '2s', stall = 'm1', for = '6s' }]",
+            "cluster-node-timeout 9000",
+            None,
+        ),
+        (
+            "step = [{ at = '2s', crash = 'm1', how = 'shutdown' }]",
+            "CLUSTER FAILOVER before the stop",
+            None,
+        ),
+        (
+            "config.appendonly = 'yes'\nstep = [{ at = '1s', fill-disk = 'm1' }]",
+            "free disk space",
+            Some("appendfsync always helps only because a node then exits"),
+        ),
+    ] {
+        let drill = drill(keys).set("duration=22s").unwrap();
+        let found = drill
+            .set("workload.clients.rate=10/s")
+            .unwrap()
+            .what_helps()
+            .unwrap();
+        assert!(titles(&found).concat().contains(advised), "{found}");
+        match objection {
+            Some(words) => assert!(found.not_advised.concat().contains(words), "{found}"),
+            None => assert!(found.not_advised.is_empty(), "{found}"),
+        }
+    }
 }
 
 #[test]

@@ -8,6 +8,7 @@ use statrs::distribution::{Binomial, DiscreteCDF};
 
 use crate::results::measures::Value;
 use crate::results::summary::RunSummary;
+use crate::text::short_time;
 
 /// A change counts if it leaves at most this share of a harm.
 const MOST_LEFT: f64 = 2.0 / 3.0;
@@ -120,10 +121,10 @@ impl Harm {
 
     pub(crate) fn words(self, mean: Value) -> String {
         if matches!(self, Self::OutageMs | Self::WriteGapMs) && mean.value > 0.0 {
-            return mean.rough_time();
+            return mean.marked("at least ", short_time(mean.value));
         }
         let value = if mean.value < 10.0 {
-            mean.value
+            (mean.value * 10.0).ceil() / 10.0
         } else {
             mean.value.round()
         };

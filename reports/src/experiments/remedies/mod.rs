@@ -1,6 +1,7 @@
 //! The result of `redrill run --what-helps`.
 
 mod harm;
+mod objections;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,12 +13,22 @@ use serde::Serialize;
 pub use self::harm::Harm;
 #[doc(hidden)]
 pub use self::harm::Reduction;
+#[doc(hidden)]
+pub use self::objections::{Neighbour, Objection};
 use crate::results::measures::Value;
 use crate::results::summary::command_line;
-use crate::text::{counted, labelled};
+use crate::text::table::{Side, Table};
+use crate::text::{TERMINAL_WIDTH, counted, labelled};
 
-/// Without details, further prices in other failures are only counted.
-const MOST_PRICES: usize = 2;
+/// Without details, further prices that lose no data are only counted.
+const MOST_PRICES: usize = 1;
+
+/// The table has them only if a remedy reduces them.
+const FURTHER_COLUMNS: [(Harm, &str); 3] = [
+    (Harm::FailedOperations, "errors"),
+    (Harm::FailoversWithoutCrash, "failovers"),
+    (Harm::FailedCode, "code fails"),
+];
 
 /// Single changes that reduce the harm of a drill. It prints as the terminal shows it.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
@@ -29,6 +40,8 @@ pub struct Remedies {
     pub tried: Vec<String>,
     /// Those that helped at first, but whose harm is too rare to confirm that.
     pub unconfirmed: Vec<String>,
+    /// For each change that helps only in this very drill, a sentence that says why.
+    pub not_advised: Vec<String>,
     /// The fresh seeds behind all means. It is empty if no change helped at first.
     pub seeds: Range<u64>,
     /// The means of the unchanged drill.
@@ -39,13 +52,17 @@ pub struct Remedies {
 #[non_exhaustive]
 pub struct Remedy {
     pub title: String,
+    /// How it works, as a sentence.
+    pub how: String,
     /// Each is a value for `--set`, or for `Drill::set`.
     pub set: Vec<String>,
     pub means: BTreeMap<Harm, Value>,
     pub reduces: Vec<Harm>,
     pub increases: Vec<Harm>,
-    /// What it makes worse in the usual failures of a rehearsal, as sentences.
+    /// What it makes worse with shorter and longer faults, and in the usual failures of a rehearsal, as sentences.
     pub prices: Vec<String>,
+    /// How many of the first prices are in lost data.
+    pub losses: usize,
     /// What no run shows.
     pub cautions: Vec<String>,
 }
@@ -54,10 +71,21 @@ impl Remedies {
     #[doc(hidden)]
     #[must_use]
     pub fn text(&self, has_details: bool) -> String {
-        let mut text = labelled("", &self.headline());
+        let mut text = if self.remedies.is_empty() {
+            labelled("", &self.headline())
+        } else {
+            self.table() + "\n"
+        };
         for (number, remedy) in (1..).zip(&self.remedies) {
-            text += &labelled(&format!("{number}. "), &remedy.title);
-            text += &self.lines_of(remedy, has_details);
+            text += &self.lines_of(number, remedy, has_details);
+        }
+        if !self.not_advised.is_empty() {
+            text += if self.remedies.is_empty() { "" } else { "\n" };
+            text.extend(
+                self.not_advised
+                    .iter()
+                    .map(|why| labelled("", &format!("Not advised: {why}"))),
+            );
         }
         if !self.unconfirmed.is_empty() {
             text += &labelled(
@@ -71,10 +99,10 @@ impl Remedies {
         if has_details && !self.tried.is_empty() {
             text += &labelled("", &format!("Tried: {}.", self.tried.join("; ")));
         }
-        if !self.remedies.is_empty() {
+        if has_details && !self.remedies.is_empty() {
             text += &labelled(
                 "",
-                "These options change the drill. For real nodes, `redrill rehearse HOST:PORT` writes a safe plan for persistence and placement.",
+                &format!("The averages are those of --seeds {:?}.", self.seeds),
             );
         }
         text
@@ -90,9 +118,11 @@ impl Remedies {
             )
         } else if !self.remedies.is_empty() {
             format!(
-                "What would help ({tried} tried; means of --seeds {:?})",
-                self.seeds
+                "What would help (averages of {} runs)",
+                self.seeds.end - self.seeds.start
             )
+        } else if !self.not_advised.is_empty() {
+            format!("Nothing that was tried can be advised ({tried}).")
         } else if self.unconfirmed.is_empty() {
             format!("Nothing that was tried helps ({tried}).")
         } else {
@@ -113,50 +143,100 @@ impl Remedies {
         list(&each.collect::<Vec<_>>())
     }
 
-    /// As sentences, without its cautions.
-    pub(crate) fn prices(&self, remedy: &Remedy, has_details: bool) -> Vec<String> {
-        let changes = |harms: &[Harm]| self.changes(remedy, harms);
-        let (bounded, exact): (Vec<Harm>, Vec<Harm>) = remedy.increases.iter().partition(|harm| {
-            let [before, after] = [self.as_it_is[harm], remedy.means[harm]];
-            after.value <= before.value || before.at_least
-        });
-        let mut prices =
-            Vec::from_iter((!exact.is_empty()).then(|| format!("It raises {}.", changes(&exact))));
-        prices.extend(
-            bounded
-                .iter()
-                .map(|harm| format!("Perhaps worse: {}.", changes(&[*harm]))),
-        );
-        let shown = if has_details { usize::MAX } else { MOST_PRICES };
-        prices.extend(remedy.prices.iter().take(shown).cloned());
-        if remedy.prices.len() > shown {
-            prices.push(format!(
-                "--details has {} more.",
-                remedy.prices.len() - shown
-            ));
-        }
-        if prices.is_empty() && remedy.cautions.is_empty() {
-            prices.push("The runs showed none.".to_owned());
-        }
-        prices
+    /// Those in lost data, and the others. Each is a sentence.
+    pub(crate) fn prices(&self, remedy: &Remedy) -> [Vec<String>; 2] {
+        let raised = |is_loss: bool| {
+            let mut harms = remedy.increases.clone();
+            harms.retain(|harm| {
+                (*harm == Harm::LostWrites) == is_loss
+                    && remedy.means[harm].value > self.as_it_is[harm].value
+            });
+            (!harms.is_empty()).then(|| format!("It raises {}.", self.changes(remedy, &harms)))
+        };
+        let (losses, others) = remedy.prices.split_at(remedy.losses);
+        [(true, losses), (false, others)]
+            .map(|(is_loss, own)| raised(is_loss).into_iter().chain(own.to_vec()).collect())
     }
 
-    fn lines_of(&self, remedy: &Remedy, has_details: bool) -> String {
+    /// Writes stop for as long as either the nodes or the clients say.
+    fn table(&self) -> String {
+        let is_shown = |harm: &Harm| {
+            self.remedies
+                .iter()
+                .any(|remedy| remedy.reduces.contains(harm))
+        };
+        let further = FURTHER_COLUMNS
+            .into_iter()
+            .filter(|(harm, _)| is_shown(harm));
+        let further = Vec::from_iter(further);
+        let headline = self.headline();
+        let mut columns = vec![
+            (headline.as_str(), Side::Left),
+            ("writes stop", Side::Right),
+            ("lost", Side::Right),
+        ];
+        columns.extend(further.iter().map(|(_, title)| (*title, Side::Right)));
+        let mut table = Table::new(&columns);
+        let numbered = (1..).zip(&self.remedies);
+        let rows = numbered.map(|(number, remedy): (u32, _)| {
+            (format!("  {number}. {}", remedy.title), &remedy.means)
+        });
+        for (title, means) in [("  current settings".to_owned(), &self.as_it_is)]
+            .into_iter()
+            .chain(rows)
+        {
+            let [outage, gap] = [Harm::OutageMs, Harm::WriteGapMs].map(|harm| means[&harm]);
+            let stop = if gap.value >= outage.value + Harm::WriteGapMs.least() {
+                gap
+            } else {
+                outage
+            };
+            let mut cells = vec![
+                title,
+                Harm::OutageMs.words(stop),
+                Harm::LostWrites.words(means[&Harm::LostWrites]),
+            ];
+            cells.extend(further.iter().map(|(harm, _)| harm.words(means[harm])));
+            table.row(cells);
+        }
+        table.render_within(TERMINAL_WIDTH, "", 1)
+    }
+
+    fn lines_of(&self, number: u32, remedy: &Remedy, has_details: bool) -> String {
+        let [losses, mut others] = self.prices(remedy);
+        let shown = if has_details { usize::MAX } else { MOST_PRICES };
+        let more = others.len().saturating_sub(shown);
+        others.truncate(shown);
+        let rest = (more > 0).then(|| {
+            format!(
+                "--details has {} without lost data.",
+                counted(more as u64, "more cost")
+            )
+        });
+        let costs = [
+            losses,
+            others,
+            remedy.cautions.clone(),
+            Vec::from_iter(rest),
+        ]
+        .concat()
+        .join(" ");
+        let costs = if costs.is_empty() {
+            "The runs showed none."
+        } else {
+            &costs
+        };
         let options = remedy
             .set
             .iter()
             .map(|set| command_line(&["--set".to_owned(), set.clone()]));
-        labelled("   cuts   ", &self.changes(remedy, &remedy.reduces))
-            + &labelled(
-                "   price  ",
-                &[self.prices(remedy, has_details), remedy.cautions.clone()]
-                    .concat()
-                    .join(" "),
-            )
-            + &format!(
-                "   use    {}\n",
-                options.collect::<Vec<_>>().join(" \\\n          ")
-            )
+        labelled(
+            &format!("{number}. "),
+            &format!("{} Cost: {costs}", remedy.how),
+        ) + &format!(
+            "   Try it: {}\n",
+            Vec::from_iter(options).join(" \\\n           ")
+        )
     }
 }
 

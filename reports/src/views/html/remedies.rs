@@ -4,8 +4,8 @@ use maud::html;
 
 use crate::experiments::remedies::Remedies;
 
-/// Further prices are folded.
-const SHOWN: usize = 2;
+/// Further prices that lose no data are folded.
+const SHOWN: usize = 1;
 
 /// HTML. Each button has the index of its remedy.
 #[must_use]
@@ -15,14 +15,15 @@ pub fn remedies(found: &Remedies) -> String {
             div.remedy {
                 button type="button" data-remedy=(index) aria-label={ "Try " (remedy.title) } { "Try" }
                 b { (remedy.title) }
-                p.valid { "It cuts " (found.changes(remedy, &remedy.reduces)) "." }
-                @let prices = found.prices(remedy, true);
-                p.note { "Price:" @for sentence in prices.iter().take(SHOWN).chain(&remedy.cautions) { " " (sentence) } }
+                p.valid { (remedy.how) " It cuts " (found.changes(remedy, &remedy.reduces)) "." }
+                @let [losses, prices] = found.prices(remedy);
+                p.note { "Cost:" @for sentence in losses.iter().chain(prices.iter().take(SHOWN)).chain(&remedy.cautions) { " " (sentence) } }
                 @if let Some(more @ [_, ..]) = prices.get(SHOWN..) {
                     details.note { summary { (more.len()) " more in other failures" } (more.join(" ")) }
                 }
             }
         }
+        @for why in &found.not_advised { p { "Not advised: " (why) } }
         p.note { (found.headline()) }
     };
     markup.into_string()

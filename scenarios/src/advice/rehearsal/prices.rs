@@ -4,15 +4,12 @@ use std::sync::atomic::AtomicBool;
 
 use redrill_reports::rehearsal::Effect;
 use redrill_reports::remedies::Harm;
-use redrill_reports::text::rough_time;
 use tiny_sort::stable::sort_by_key;
 
 use super::bench::{Bench, effect};
 use super::drills::drill;
 use super::failures::{Failure, usual};
-use crate::advice::change::durations::seconds;
 use crate::advice::trial::Trial;
-use crate::drill::written::{NewDrill, NewStep};
 use crate::layout::Layout;
 
 const SEEDS: u64 = 3;
@@ -21,6 +18,14 @@ const SEEDS: u64 = 3;
 pub(crate) struct Setup {
     pub(crate) layout: Layout,
     pub(crate) waits_for: u16,
+}
+
+/// As sentences, the gravest first.
+#[derive(Default)]
+pub(crate) struct Price {
+    /// Those in lost data.
+    pub(crate) losses: Vec<String>,
+    pub(crate) others: Vec<String>,
 }
 
 pub(crate) struct Prices<'a> {
@@ -45,13 +50,12 @@ impl<'a> Prices<'a> {
         })
     }
 
-    /// As sentences, the gravest first.
-    pub(crate) fn of(&self, after: &Setup) -> Result<Vec<String>, String> {
+    pub(crate) fn of(&self, after: &Setup) -> Result<Price, String> {
         // The usual failures have their own clients, so they cannot show the price of a client's timeout.
         if after.layout.keys() == self.before.layout.keys()
             && after.waits_for == self.before.waits_for
         {
-            return Ok(Vec::new());
+            return Ok(Price::default());
         }
         let effects = after.effects(self.bench)?;
         let worse = effects.iter().filter_map(|(failure, effect)| {
@@ -59,10 +63,14 @@ impl<'a> Prices<'a> {
                 .effects
                 .iter()
                 .find(|(old, _)| old.stands_for(failure.subject()))?;
-            let worse = before
-                .with_clear_differences_of(*effect)
-                .worse_than(*before);
+            let clear = before.with_clear_differences_of(*effect);
+            let worse = clear.worse_than(*before);
+            let only_loss = Effect {
+                stop: before.stop,
+                ..clear
+            };
             let is_mild = (
+                only_loss.worse_than(*before).is_empty(),
                 effect.loss.is_grave() <= before.loss.is_grave(),
                 effect.stop.stays_down() <= before.stop.stays_down(),
             );
@@ -79,46 +87,14 @@ impl<'a> Prices<'a> {
         });
         let mut worse: Vec<_> = worse.collect();
         sort_by_key(&mut worse, |(is_mild, _)| *is_mild);
-        let sentences = worse.into_iter().map(|(_, sentence)| sentence);
-        Ok(self
-            .pause(&after.layout)?
+        let (others, losses): (Vec<_>, Vec<_>) = worse
             .into_iter()
-            .chain(sentences)
-            .collect())
-    }
-
-    /// A short pause that only the lower node-timeout does not tolerate.
-    fn pause(&self, after: &Layout) -> Result<Option<String>, String> {
-        let before = &self.before.layout;
-        let [old_us, new_us] =
-            [before, after].map(|layout| layout.scenario.config.node_timeout_us());
-        for pause_us in (3..=6)
-            .map(|halves| halves * new_us / 2)
-            .filter(|_| new_us < old_us)
-        {
-            if self.replaces(after, pause_us)? && !self.replaces(before, pause_us)? {
-                return Ok(Some(format!(
-                    "A pause of {} can then cause a failover; `redrill tune` finds the limit.",
-                    rough_time(pause_us as f64 / 1000.0)
-                )));
-            }
-        }
-        Ok(None)
-    }
-
-    fn replaces(&self, layout: &Layout, pause_us: u64) -> Result<bool, String> {
-        let stall = NewStep::new("stall", "one:master")
-            .at("1s")
-            .set("jitter", "1s")
-            .set("for", seconds(pause_us));
-        let drill = NewDrill::new()
-            .set("duration", seconds(pause_us + 5_000_000))
-            .set("workload.clients.rate", "1/s");
-        let scenario = layout.scenario_of("pause", &drill.step(stall))?;
-        let trials = self.bench.trials("", &[(&scenario, SEEDS)])?.concat();
-        Ok(trials
-            .iter()
-            .any(|trial| Harm::FailoversWithoutCrash.is_in(&trial.summary)))
+            .partition(|((loses_no_more, ..), _)| *loses_no_more);
+        let sentences = |all: Vec<(_, String)>| all.into_iter().map(|(_, sentence)| sentence);
+        Ok(Price {
+            losses: sentences(losses).collect(),
+            others: sentences(others).collect(),
+        })
     }
 }
 

@@ -4,6 +4,7 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
+use redrill_reports::tuning::BUSY_THRESHOLD;
 
 use super::settings::{OF_ELECTIONS, OF_FILES};
 use crate::advice::change::Act;
@@ -17,6 +18,9 @@ pub(crate) struct TradeOff {
     pub(crate) settings: Vec<Setting>,
     pub(crate) cautions: Vec<String>,
 }
+
+pub(crate) const LOWER_TIMEOUT: &str = "lower node-timeout";
+pub(crate) const HIGHER_TIMEOUT: &str = "higher node-timeout";
 
 /// Below this, ordinary forks and hiccups of the network replace masters.
 const LEAST_TIMEOUT_MS: u64 = 1000;
@@ -165,16 +169,22 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
         .next_multiple_of(LEAST_TIMEOUT_MS)
         .max(higher_ms)
         .max(Config::default().node_timeout_us() / 1000);
+    let busy = layout.scenario.config.get("busy-reply-threshold");
+    let busy_ms: u64 = busy
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(u64::MAX / 2);
     // The present value is a change for nodes that have their own.
     [now_ms, lower_ms, higher_ms, tolerant_ms]
         .into_iter()
         .map(move |ms| TradeOff {
             family: if ms > now_ms {
-                "higher node-timeout"
+                HIGHER_TIMEOUT
             } else {
-                "lower node-timeout"
+                LOWER_TIMEOUT
             },
             settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-            cautions: Vec::new(),
+            cautions: Vec::from_iter(
+                (ms < now_ms && ms < 2 * busy_ms).then(|| BUSY_THRESHOLD.to_owned()),
+            ),
         })
 }

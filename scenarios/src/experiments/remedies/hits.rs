@@ -2,13 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrill_node::Fact;
 use redrill_sim::trace::{Event, FaultKind, FaultTargets, Trace};
 
 use crate::layout::Layout;
 
-/// By step.
 #[derive(Clone, Default, Debug)]
-pub(super) struct Hits(BTreeMap<u16, Hit>);
+pub(super) struct Hits {
+    by_step: BTreeMap<u16, Hit>,
+    /// Whether a node has ended by itself, with an error.
+    pub(super) has_exit: bool,
+}
 
 #[derive(Clone, Debug)]
 struct Hit {
@@ -37,13 +41,25 @@ impl Hits {
             };
             (!targets.nodes.is_empty()).then_some((*step, hit))
         });
-        Self(hits.collect())
+        let mut events = trace.records.iter().map(|record| &record.event);
+        Self {
+            by_step: hits.collect(),
+            has_exit: events.any(|event| {
+                matches!(
+                    event,
+                    Event::Node {
+                        fact: Fact::Fatal { .. },
+                        ..
+                    }
+                )
+            }),
+        }
     }
 
     /// Whether all faults still happen. A partition that lists all nodes would leave out a new one, which then joins its sides.
     pub(super) fn include(&self, before: &Self) -> bool {
         before.faults().all(|(step, old)| {
-            self.0
+            self.by_step
                 .get(step)
                 .is_some_and(|new| new.has_all_nodes || !old.has_all_nodes)
         })
@@ -65,7 +81,7 @@ impl Hits {
     }
 
     fn faults(&self) -> impl Iterator<Item = (&u16, &Hit)> {
-        self.0.iter().filter(|(_, hit)| !hit.is_command)
+        self.by_step.iter().filter(|(_, hit)| !hit.is_command)
     }
 }
 

@@ -3,9 +3,12 @@
 //! The rules know no cause, so we try all that apply on the worst seeds. Among so many, some win by luck. So only fresh seeds
 //! decide, and give the figures. The price: a harm that few seeds have gets no confirmed remedy.
 
+mod actions;
 mod hits;
 mod layouts;
+mod neighbours;
 mod proposals;
+mod reasons;
 mod variant;
 
 use std::ops::Range;
@@ -17,12 +20,16 @@ use redrill_reports::summary::RunSummary;
 use redrill_sim::{RunError, in_parallel};
 use tiny_sort::stable::sort_by;
 
+use self::neighbours::{Finding, Neighbours};
 use self::variant::{Runs, Variant, setup};
-use crate::advice::rehearsal::prices::Prices;
+use super::tuning;
+use crate::advice::rehearsal::prices::{Price, Prices};
 use crate::builder::Drill;
 use crate::run::RunDrillError;
 
 const MOST_SHOWN: usize = 4;
+
+const INTERRUPTED: &str = "interrupted before it was known what helps";
 
 /// We add fresh seeds up to each of these numbers, until the best change is certain.
 const FRESH_SEEDS: [u64; 3] = [10, 30, 80];
@@ -84,8 +91,8 @@ impl Drill {
             let last = runs.iter().map(|run| run.seed).fold(0, u64::max);
             found.seeds = search.confirm((last % (1 << 62) + 1).next_multiple_of(1000))?;
             found.as_it_is = Harm::means(&search.before.summaries);
-            found.remedies = search.remedies()?;
-            if found.remedies.is_empty() {
+            search.add_remedies(&mut found)?;
+            if found.remedies.is_empty() && found.not_advised.is_empty() {
                 found.unconfirmed = search.titles();
             }
         }
@@ -122,6 +129,7 @@ impl Search<'_> {
         let (scenario, keys) = (self.drill.scenario(), self.drill.keys());
         let runs = &self.before.summaries;
         let all = [
+            actions::all(&keys),
             proposals::of_settings(&layout, &keys, runs),
             proposals::of_clients(scenario, &keys, runs),
             layouts::all(&layout, &self.before.hits[0]),
@@ -144,7 +152,7 @@ impl Search<'_> {
 
     fn check_stop(&self) -> Result<(), String> {
         if self.stop.load(Ordering::Relaxed) {
-            return Err("interrupted before it was known what helps".to_owned());
+            return Err(INTERRUPTED.to_owned());
         }
         Ok(())
     }
@@ -223,31 +231,80 @@ impl Search<'_> {
             }
         }
         sort_by(&mut best, |one, other| score(other).total_cmp(&score(one)));
-        best.truncate(MOST_SHOWN);
         best
     }
 
-    fn remedies(&self) -> Result<Vec<Remedy>, String> {
-        let best = self.best();
-        if best.is_empty() {
-            return Ok(Vec::new());
+    fn add_remedies(&self, found: &mut Remedies) -> Result<(), String> {
+        let mut neighbours = Neighbours::new(self.drill, found.seeds.start, self.jobs, self.stop);
+        let mut advised = Vec::new();
+        for variant in self.best() {
+            if advised.len() == MOST_SHOWN {
+                break;
+            }
+            let finding = neighbours.judge(variant, &self.before)?;
+            match finding.objection {
+                Some(objection) => found
+                    .not_advised
+                    .push(objection.words(&variant.proposal.title)),
+                None => advised.push((variant, finding)),
+            }
         }
-        let prices = Prices::new(setup(self.drill)?, self.jobs, self.stop)?;
-        let remedies = best.into_iter().map(|variant| {
-            let mut remedy = Remedy::default();
-            remedy.title.clone_from(&variant.proposal.title);
-            remedy.set.clone_from(&variant.proposal.set);
-            remedy.cautions.clone_from(&variant.proposal.cautions);
-            remedy.means = Harm::means(&variant.runs.summaries);
-            remedy.reduces = variant.certain_reductions(&self.before);
-            remedy.increases = variant
-                .increases(&self.before)
-                .map(|(harm, _)| harm)
-                .filter(|harm| !remedy.reduces.contains(harm))
-                .collect();
-            remedy.prices = prices.of(&setup(&variant.drill)?)?;
-            Ok(remedy)
-        });
-        remedies.collect()
+        if !advised.is_empty() {
+            let prices = Prices::new(setup(self.drill)?, self.jobs, self.stop)?;
+            for (variant, finding) in advised {
+                found
+                    .remedies
+                    .push(self.remedy(variant, &finding, &prices)?);
+            }
+        }
+        Ok(())
+    }
+
+    fn remedy(
+        &self,
+        variant: &Variant,
+        finding: &Finding,
+        prices: &Prices<'_>,
+    ) -> Result<Remedy, String> {
+        let mut remedy = Remedy::default();
+        remedy.title.clone_from(&variant.proposal.title);
+        remedy.how = variant.proposal.how_it_works().to_owned();
+        remedy.set.clone_from(&variant.proposal.set);
+        remedy.cautions.clone_from(&variant.proposal.cautions);
+        remedy.means = Harm::means(&variant.runs.summaries);
+        remedy.reduces = variant.certain_reductions(&self.before);
+        remedy.increases = variant
+            .increases(&self.before)
+            .map(|(harm, _)| harm)
+            .filter(|harm| !remedy.reduces.contains(harm))
+            .collect();
+        let Price { losses, others } = prices.of(&setup(&variant.drill)?)?;
+        let of_neighbours = finding
+            .losses
+            .iter()
+            .map(|(neighbour, means)| neighbour.loss(*means));
+        remedy.prices = of_neighbours.chain(losses).collect();
+        remedy.losses = remedy.prices.len();
+        remedy.prices.extend(self.pause(&variant.drill)?);
+        remedy.prices.extend(others);
+        Ok(remedy)
+    }
+
+    /// What `tune` says about a lower node-timeout.
+    fn pause(&self, changed: &Drill) -> Result<Option<String>, String> {
+        let [old_us, new_us] =
+            [self.drill, changed].map(|drill| drill.scenario().config.node_timeout_us());
+        if new_us >= old_us {
+            return Ok(None);
+        }
+        let tolerated_ms =
+            tuning::tolerated_pause_ms(&setup(changed)?.layout, self.jobs, self.stop)?;
+        Ok(tolerated_ms.map(|ms| {
+            let tenths = (ms / 100.0).floor();
+            format!(
+                "A pause of more than {:.1} s can cause a failover.",
+                tenths / 10.0
+            )
+        }))
     }
 }

@@ -20,6 +20,10 @@ pub(super) struct Runs {
 }
 
 impl Runs {
+    pub(super) fn has_exit(&self) -> bool {
+        self.hits.iter().any(|hits| hits.has_exit)
+    }
+
     /// A cluster that never takes a write loses none.
     fn starts_down(&self) -> bool {
         let mut outages = self
@@ -109,13 +113,16 @@ impl Variant {
                 .all(|(new, old)| new.include(old))
     }
 
+    /// An outage is not shorter while clients cannot write for as long.
     pub(super) fn reductions(&self, before: &Runs) -> impl Iterator<Item = (Harm, Reduction)> {
-        Harm::ALL.into_iter().filter_map(|harm| {
-            Some((
-                harm,
-                harm.reduction(&before.summaries, &self.runs.summaries)?,
-            ))
-        })
+        let of = |harm: Harm| harm.reduction(&before.summaries, &self.runs.summaries);
+        let mut runs = self.runs.summaries.iter();
+        let has_same_gap =
+            of(Harm::WriteGapMs).is_none() && runs.any(|run| Harm::WriteGapMs.is_in(run));
+        let harms = Harm::ALL
+            .into_iter()
+            .filter(move |harm| !(has_same_gap && *harm == Harm::OutageMs));
+        harms.filter_map(move |harm| Some((harm, of(harm)?)))
     }
 
     pub(super) fn certain_reductions(&self, before: &Runs) -> Vec<Harm> {

@@ -7,18 +7,21 @@ mod known_pauses;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::{
-    Experiment, Ignored, KnownPause, Needs, SCHEMA_VERSION, Tuning, TuningData, is_stopped_by_probe,
+    Experiment, Ignored, KnownPause, Needs, SCHEMA_VERSION, Spread, Tuning, TuningData,
+    is_stopped_by_probe,
 };
-use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
+use redrill_sim::{WorldKind, in_parallel};
 
 use super::sweep::SweepError;
 use super::trials::{self, Bench, Halt, Key, Level, Scale, Seeds, Watch};
 use crate::builder::Drill;
+use crate::layout::Layout;
 use crate::run::memory;
 use crate::run::shard::Shard;
 use drills::Drills;
@@ -63,6 +66,33 @@ pub struct Tuner {
     current_ms: Option<u64>,
     scale: Scale,
     seeds: Seeds,
+}
+
+/// The row of a tuning for the node-timeout of this cluster, on built-in nodes. `None` if no pause has got a master replaced.
+pub(crate) fn tolerated_pause_ms(
+    layout: &Layout,
+    jobs: usize,
+    stop: &AtomicBool,
+) -> Result<Option<f64>, String> {
+    let mut built_in = layout.clone();
+    built_in.scenario.servers = None;
+    let drills = Drills::new(&built_in)?;
+    let timeout_ms = (layout.scenario.config.node_timeout_us() / 1000).to_string();
+    let trials = in_parallel(SEEDS as usize, jobs, |seed| {
+        (!stop.load(Ordering::Relaxed))
+            .then(|| drills.trial(Experiment::Pause, &timeout_ms, seed as u64, None))
+    });
+    let trials = trials
+        .map_err(|error| error.to_string())?
+        .into_iter()
+        .flatten();
+    let trials = trials
+        .collect::<Result<Vec<_>, _>>()
+        .map_err(|error| error.to_string())?;
+    let spread = Spread::of(Experiment::Pause, &trials);
+    Ok(spread
+        .filter(|spread| !spread.at_least)
+        .map(|spread| spread.min_ms))
 }
 
 impl Tuner {
