@@ -190,7 +190,7 @@ const LUCKY = `duration = "12s"\nconfig.cluster-node-timeout = 2000\nstep = [{ a
 
 inLab("the headline covers all seeds, and opens the worst", { drill: LUCKY }, async (lab) => {
   const headline = lab.page.locator("#headline .answer");
-  await headline.getByText(/covers 20 seeds; [1-9]\d? failed, and writes were lost in \d+/).waitFor();
+  await headline.getByText(/In \d+ of 20 runs, a shard lost all its keys/).waitFor();
   assert.doesNotMatch(await headline.textContent(), /PASS|Nothing was lost/);
   await headline.getByRole("button", { name: "Open the worst" }).click();
   await headline.getByText(/Below is seed [1-9]/).waitFor();
