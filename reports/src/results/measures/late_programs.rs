@@ -39,13 +39,11 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
             let is_named = named
                 .iter()
                 .any(|it| it.0 <= outage.span.to_us && outage.span.from_us <= it.1);
-            let pause = pause(
-                &successes,
-                history.window(outage),
-                end_us,
-                !attempts.is_empty(),
-            )
-            .filter(|_| !is_named);
+            if is_named {
+                continue;
+            }
+            let has_attempts = !attempts.is_empty();
+            let pause = pause(&successes, history.window(outage), end_us, has_attempts);
             let pause = pause.and_then(|pause| {
                 let mut holds = history.clients.holds.iter();
                 if holds.any(|hold| hold.client == client && hold.from_us == pause.0) {
@@ -223,7 +221,9 @@ mod tests {
             span: crate::history::Span::new(10 * S, 17 * S),
         };
         let successes = Vec::from_iter(successes.iter().map(|it| (it.0 * S, it.1)));
-        pause(&successes, outage, 60 * S, false).map(|it| (it.0 / S, it.1 / S))
+        let has_attempts = false;
+        pause(&successes, outage, 60 * S, has_attempts)
+            .map(|(from_us, to_us)| (from_us / S, to_us / S))
     }
 
     #[test]

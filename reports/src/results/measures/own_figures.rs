@@ -54,8 +54,8 @@ fn of(trace: &Trace, findings: &Findings, client: ClientNumber, lost_late: u64) 
         Some(standstill(trace, client, is_write, notable))
     });
     // A program that does both mostly stops with both.
-    let write_us = write.map_or(0, |write| write.length.us);
-    let longer_read = read.filter(|read| read.length.us >= write_us + NOTABLE_US);
+    let longer_read = read
+        .filter(|read| write.is_none_or(|write| read.length.us >= write.length.us + NOTABLE_US));
     let lost = findings.ledger.lost.iter();
     OwnFigures {
         client,

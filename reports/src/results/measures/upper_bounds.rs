@@ -20,7 +20,7 @@ pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeas
         .collect()
 }
 
-/// Nobody can count the commands that a library has held back.
+/// `None` if a library has held commands back, because the log does not show how many of them failed.
 fn most_failed(history: &History<'_>, measures: &Measures) -> Option<f64> {
     let overtaken: u64 = measures.programs.iter().map(|own| own.overtaken).sum();
     let operations = &measures.operations;

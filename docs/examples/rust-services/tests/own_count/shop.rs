@@ -26,7 +26,7 @@ pub struct Settings {
     pub library: Library,
     pub timeout_ms: Option<u64>,
     pub retries: Option<u32>,
-    /// How long it waits before it connects anew.
+    /// The delay between an error and the reconnect of the shop.
     pub reconnect_ms: Option<u32>,
     pub pause_ms: u64,
     pub start_ms: u64,

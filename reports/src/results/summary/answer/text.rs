@@ -37,9 +37,9 @@ impl Answer {
     #[must_use]
     pub fn text(&self) -> String {
         let line = |text: &str| labelled("", text);
-        let program: String = self.program.iter().map(|said| line(&said.text)).collect();
+        let mut program: String = self.program.iter().map(|said| line(&said.text)).collect();
         let output = self.output.iter().map(|printed| format!("  | {printed}\n"));
-        let lead = if self.lead.is_empty() {
+        let mut lead = if self.lead.is_empty() {
             String::new()
         } else {
             line(&paragraph(&self.lead))
@@ -58,12 +58,13 @@ impl Answer {
                 rows += &row.text(&mut label);
             }
         }
-        let mut first = [program, lead];
-        let told = first.iter().position(|part| !part.is_empty());
-        first[told.unwrap_or(0)].extend(output);
-        let parts = first
+        if program.is_empty() {
+            lead.extend(output);
+        } else {
+            program.extend(output);
+        }
+        let parts = [program, lead, story, rows]
             .into_iter()
-            .chain([story, rows])
             .filter(|part| !part.is_empty());
         parts.map(|part| part + "\n").collect()
     }
