@@ -1,5 +1,6 @@
 //! `look.sh` on the files of real servers, and what `redrill incident` makes of its line.
 
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
@@ -62,7 +63,10 @@ impl Shard {
             .stdout(Stdio::null())
             .spawn()
             .unwrap();
-        while !self.path("socket").exists() && server.try_wait().unwrap().is_none() {
+        // The file is there before the server listens.
+        while UnixStream::connect(self.path("socket")).is_err()
+            && server.try_wait().unwrap().is_none()
+        {
             std::thread::sleep(Duration::from_millis(10));
         }
         let done = self.shell(&format!(
