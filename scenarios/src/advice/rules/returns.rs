@@ -1,6 +1,7 @@
 //! Brings back the nodes that are down, or that run at an address which the others do not know.
 
 use indexmap::IndexSet;
+use redrill_node::SLOT_COUNT;
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use super::promotions::keys_are_on;
@@ -81,17 +82,7 @@ pub(crate) fn start_and_meet(layout: &Layout, down: &[usize], moved: &[usize]) -
             change.on(layout.name(*layout.running().first()?), [meet(name)]);
         }
         for &node in down.iter().chain(moved).filter(is_meant) {
-            // Its link stays down until it hears who has replaced its master.
-            let is_orphan = layout.nodes()[node].replica_of.is_some_and(|master| {
-                let is_back =
-                    layout.runs(master) || down.contains(&master) || moved.contains(&master);
-                !is_back && layout.nodes()[master].slots.is_empty()
-            });
-            let acts = if is_orphan {
-                vec![Act::until_serving()]
-            } else {
-                until_well(layout, node, moved.contains(&node))
-            };
+            let acts = until_well(layout, node, down, moved);
             change.on(layout.name(node), acts);
         }
     }
@@ -130,19 +121,36 @@ fn compare_with_replicas(layout: &Layout, master: usize, moved: &[usize], change
         .extend(replicas.into_iter().map(str::to_owned));
 }
 
-fn until_well(layout: &Layout, node: usize, has_moved: bool) -> Vec<Act> {
-    let Some(master) = layout.nodes()[node].replica_of else {
-        return vec![Act::until_serving()];
+/// `down` and `moved` are the nodes that come back.
+fn until_well(layout: &Layout, node: usize, down: &[usize], moved: &[usize]) -> Vec<Act> {
+    // The link of a replica stays down until it hears who has replaced its master.
+    let can_feed = |master: &usize| {
+        let is_back = layout.runs(*master) || down.contains(master) || moved.contains(master);
+        is_back || !layout.nodes()[*master].slots.is_empty()
+    };
+    let Some(master) = layout.nodes()[node].replica_of.filter(can_feed) else {
+        return until_joined(layout);
     };
     let mut acts = Vec::new();
     // A replica of Redis keeps trying the old address of its master, even after it has heard of a new one.
-    if has_moved {
+    if moved.contains(&node) {
         let seconds = gossip_s(&layout.scenario);
-        acts.extend([Act::until_serving(), Act::Sleep { seconds }]);
+        acts.extend(until_joined(layout));
+        acts.push(Act::Sleep { seconds });
         acts.extend(Act::replicate_again(layout.name(master)));
     }
     acts.push(Act::until_in_sync());
     acts
+}
+
+/// Waits until a node reaches the masters. While a slot has no owner, its `cluster_state` cannot show that.
+fn until_joined(layout: &Layout) -> Vec<Act> {
+    let ranges = layout.nodes().iter().flat_map(|node| &node.slots);
+    if ranges.map(|range| range.count()).sum::<usize>() == SLOT_COUNT {
+        return vec![Act::until_serving()];
+    }
+    let firsts = layout.nodes().iter().filter_map(|node| node.slots.first());
+    Vec::from_iter(firsts.map(|range| Act::Wait(Fact::OwnerRuns(range.first))))
 }
 
 /// Waits until a former master follows the master that the drill assumes for it.
