@@ -6,6 +6,7 @@ use indexmap::IndexSet;
 use redrill_reports::diagnostics::NextStep;
 
 use crate::advice::change::chore::{Chore, Kind};
+use crate::import::facts::copies::ShardCopy;
 use crate::import::facts::imported::Imported;
 
 #[derive(Clone, Default, Debug)]
@@ -17,6 +18,8 @@ pub(super) enum Guard {
     SaveAfterScripts(Vec<usize>),
     /// The next answer saves them.
     Hold,
+    /// A master hangs. When it continues, the quorum may be back, and any replica of a lost master can win.
+    HoldAndSave,
     OwnSteps,
 }
 
@@ -36,6 +39,11 @@ impl Guard {
                 [hold(imported, nodes), last]
             }
             Self::Hold => [hold(imported, &outdated(imported)), Vec::new()],
+            Self::HoldAndSave => {
+                let held = hold(imported, &may_start(imported, |_| true));
+                let saved = save(imported, &unsaved(imported));
+                [[held, saved].concat(), Vec::new()]
+            }
             Self::OwnSteps => Default::default(),
         }
     }
@@ -50,9 +58,14 @@ pub(super) fn outdated(imported: &Imported<'_>) -> Vec<usize> {
 }
 
 fn unsaved(imported: &Imported<'_>) -> Vec<usize> {
+    may_start(imported, ShardCopy::can_serve)
+}
+
+/// The stopped nodes with such a copy of a shard at stake, and the outdated ones.
+fn may_start(imported: &Imported<'_>, is_meant: fn(&ShardCopy) -> bool) -> Vec<usize> {
     let shards = imported.shards_at_stake().iter();
     let copies = shards.flat_map(|shard| &shard.copies);
-    let stopped = copies.filter(|copy| copy.can_serve() && imported.may_start(copy));
+    let stopped = copies.filter(|copy| is_meant(copy) && imported.may_start(copy));
     let nodes = stopped.map(|copy| copy.node).chain(outdated(imported));
     Vec::from_iter(nodes.collect::<IndexSet<usize>>())
 }

@@ -342,21 +342,6 @@ impl Inquiry {
         }
     }
 
-    /// When that master continues, the quorum may be back, and any replica of another lost master can win.
-    pub(super) fn beside_hanging_master(imported: &Imported<'_>) -> Self {
-        let shards = imported.lost_shards().iter();
-        let others = shards.filter(|shard| !shard.of_listed_master().is_some_and(ShardCopy::runs));
-        let stopped = others
-            .flat_map(|shard| &shard.copies)
-            .filter(|copy| imported.may_start(copy));
-        let mut nodes = Vec::from_iter(stopped.map(|copy| copy.node));
-        nodes.extend(guard::outdated(imported));
-        Self {
-            first: [guard::hold(imported, &nodes), guard::save(imported, &nodes)].concat(),
-            ..Self::default()
-        }
-    }
-
     /// For a `nodes.conf` alone, which does not show whether any node runs.
     pub(super) fn of_all_files(imported: &Imported<'_>) -> Self {
         let all = imported.names(0..imported.nodes.len());

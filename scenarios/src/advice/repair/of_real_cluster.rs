@@ -106,8 +106,9 @@ pub(crate) fn tried(
         };
     }
     let has_hanging_master = master_hangs::way_out(imported).is_some();
+    // Its memory has the newest copy, so there is nothing to compare yet.
     let inquiry = if has_hanging_master {
-        Inquiry::beside_hanging_master(imported)
+        Inquiry::default()
     } else {
         Inquiry::of(imported)
     };
@@ -126,8 +127,11 @@ pub(crate) fn tried(
             ..Tried::default()
         },
     };
+    if has_hanging_master {
+        tried.guard = Guard::HoldAndSave;
+    }
     // Otherwise the inquiry holds the nodes.
-    if tried.inquiry.is_empty() && !has_hanging_master {
+    if tried.inquiry.is_empty() {
         let [first, later] = tried.guard.steps(imported);
         tried.inquiry.first.splice(..0, first);
         tried.further.splice(..0, later);
