@@ -270,3 +270,27 @@ fn a_snapshot_with_a_part_of_an_import_explains_the_loss_of_the_rest() {
     );
     assert_eq!(done.code, 0, "{}", done.out);
 }
+
+#[test]
+fn a_master_at_an_address_of_the_documentation_is_not_taken_for_a_program() {
+    needs!(RedisServer);
+    let drill = Drill::new(
+        "[[step]]\nat = '5s'\nmove-slots = { slots = '0-999', from = 'm1', to = 'm2' }\n[cluster]\nnode = [
+            { name = 'm1', address = '192.0.2.1:6379', slots = '0-999' },
+            { name = 'm2', address = '192.0.2.2:6379', slots = '1000-16383' }]",
+    );
+    drill.ends_with(0, &[]);
+    let log = drill.read("o/events.ndjson");
+    let events = Vec::from_iter(
+        log.lines()
+            .map(|line| serde_json::from_str::<Value>(line).unwrap()),
+    );
+    let writes_on = |node: u64| {
+        let own = events
+            .iter()
+            .filter(|event| event["fact"] == "wrote" && event["on"] == node);
+        Vec::from_iter(own.map(|event| &event["write"]))
+    };
+    let moved = writes_on(1);
+    assert!(writes_on(0).iter().any(|write| moved.contains(write)));
+}

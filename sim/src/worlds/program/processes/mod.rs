@@ -30,8 +30,9 @@ pub(in crate::worlds) use connections::Traced;
 use connections::{CONTROL, Connections};
 use process::Process;
 
-/// The address of the programs' host. Servers trust a loopback address, which only our own clients have.
-pub(in crate::worlds) const PROGRAM_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
+/// The address of the programs' host. Servers trust a loopback address, which only our own clients have. We
+/// tell a program from a node by it, so it is the dummy address of RFC 7600, which no host has.
+pub(in crate::worlds) const PROGRAM_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 0, 8));
 
 pub(in crate::worlds) struct Processes<'a> {
     scenario: &'a Scenario,
