@@ -67,10 +67,15 @@ impl Migrations {
         };
         if let Fact::SlotMigration {
             slot,
-            state: SlotMigration::Importing(_),
+            state: SlotMigration::Importing(source),
         } = fact
         {
-            self.open(*slot, new(*slot, Method::KeyByKey));
+            // The operator may name a master that has not heard of its replacement.
+            let import = Migration {
+                source: cluster.number(*source),
+                ..new(*slot, Method::KeyByKey)
+            };
+            self.open(*slot, import);
         } else if let Fact::MigrationJob {
             job,
             state: JobState::WaitingForAck,
