@@ -196,9 +196,11 @@ fn a_reply_that_a_program_may_have_given_up_is_neither_a_success_nor_a_loss() {
             [no_failure, Met],
             "{text}"
         );
-        assert_eq!(of("lost").measured, Some(1.0), "{text}");
+        // Its timeout is not known, so it may have given up its last write too.
+        let lost = if has_timeout { 0.0 } else { 1.0 };
+        assert_eq!(of("lost").measured, Some(lost), "{text}");
         assert_eq!(
-            text.contains("The reply to 2 of them came late"),
+            text.contains("The reply to 3 of them came late"),
             has_timeout,
             "{text}"
         );

@@ -20,8 +20,8 @@ pub struct Fate<'a> {
     pub is_lost: bool,
     /// Whether the program ended while it waited.
     pub is_cut_short: bool,
-    /// Whether its reply came late, after the program had sent another command for its slot. Many libraries keep a connection
-    /// after a timeout and discard the reply, so the program may have seen it fail.
+    /// Whether its reply came late, in a program that has sent a command while another for that slot was late. Many libraries
+    /// keep a connection after a timeout and discard the reply, so the program may have seen it fail.
     pub is_overtaken: bool,
 }
 
@@ -106,6 +106,7 @@ fn mark_overtaken(fates: &mut [Fate<'_>]) {
     }
     // A retry continues the wait of an attempt that is still open.
     let mut waits = FxHashMap::default();
+    let mut impatient = FxHashSet::default();
     for fate in fates.iter_mut().filter(|fate| is_work(fate)) {
         let attempt = fate.attempt;
         let same = (attempt.client, attempt.slot, attempt.write);
@@ -117,9 +118,14 @@ fn mark_overtaken(fates: &mut [Fate<'_>]) {
         let late_us = since_us.saturating_add(LATE_US).max(fate.sent_us + 1);
         let all = &starts_us[&(attempt.client, attempt.slot)];
         let next_us = all.get(all.partition_point(|sent_us| *sent_us < late_us));
-        fate.is_overtaken = !attempt.is_unanswered()
-            && !attempt.may_block
-            && next_us.is_some_and(|next_us| Some(*next_us) < attempt.ended_us);
+        fate.is_overtaken =
+            !attempt.is_unanswered() && !attempt.may_block && attempt.ended_us > Some(late_us);
+        if fate.is_overtaken && next_us.is_some_and(|next_us| Some(*next_us) < attempt.ended_us) {
+            impatient.insert(attempt.client);
+        }
+    }
+    for fate in fates {
+        fate.is_overtaken &= impatient.contains(&fate.attempt.client);
     }
 }
 
