@@ -210,7 +210,7 @@ impl History<'_> {
             if is_write { write } else { read }
         });
         gaps.chain([self.longest_wait(is_write)?])
-            .max_by_key(|length| length.us)
+            .reduce(Length::longer)
     }
 
     pub(crate) fn longest_outage(&self) -> Length {

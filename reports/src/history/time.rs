@@ -66,6 +66,16 @@ impl Length {
     pub(crate) fn ms(self) -> f64 {
         ms(self.us)
     }
+
+    /// A shorter one that we saw only in part may have been the longer one, unless it had hardly begun.
+    pub(crate) fn longer(self, other: Self) -> Self {
+        let us = self.us.max(other.us);
+        let is_open = |own: Self| own.is_lower_bound && own.us >= us.min(NOTABLE_US);
+        Self {
+            us,
+            is_lower_bound: is_open(self) || is_open(other),
+        }
+    }
 }
 
 /// A value over time.
@@ -176,4 +186,28 @@ pub(crate) fn ms(us: u64) -> f64 {
 
 pub(crate) fn since_ms(at_us: u64, from_us: u64) -> f64 {
     (at_us as f64 - from_us as f64) / 1000.0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_longer_length_is_a_lower_bound_if_a_notable_shorter_one_is() {
+        let closed = Length {
+            us: 5 * NOTABLE_US,
+            is_lower_bound: false,
+        };
+        for (us, is_lower_bound) in [(NOTABLE_US, true), (NOTABLE_US - 1, false)] {
+            let open = Length {
+                us,
+                is_lower_bound: true,
+            };
+            let longer = closed.longer(open);
+            assert_eq!(
+                (longer.us, longer.is_lower_bound),
+                (closed.us, is_lower_bound)
+            );
+        }
+    }
 }

@@ -51,7 +51,7 @@ impl Clients {
     fn count_from_last_successes(&mut self, trace: &Trace) {
         for list in [&mut self.writes, &mut self.reads] {
             // The last success, and the pause before it.
-            let mut last = FxHashMap::<_, (u64, u64)>::default();
+            let mut last = FxHashMap::<_, (u64, Option<u64>)>::default();
             for operation in list {
                 let info = trace.header.clients.get(usize::from(operation.client));
                 if !info.is_some_and(|info| info.must_work) {
@@ -59,12 +59,12 @@ impl Clients {
                 }
                 let usage = (operation.client, self.routes.shard(operation.slot));
                 let before = last.remove(&usage);
-                let pause_us =
-                    before.map_or(0, |(at_us, _)| operation.issued_us.saturating_sub(at_us));
+                let pause_us = before.map(|(at_us, _)| operation.issued_us.saturating_sub(at_us));
                 if operation.is_ok() {
                     last.insert(usage, (operation.at_us, pause_us));
-                } else if let Some((at_us, usual_us)) = before
-                    && (pause_us <= IDLE_US || !exceeds(pause_us, usual_us))
+                } else if let Some(((at_us, usual_us), pause_us)) = before.zip(pause_us)
+                    && (pause_us <= IDLE_US
+                        || usual_us.is_some_and(|usual_us| !exceeds(pause_us, usual_us)))
                 {
                     operation.issued_us = operation.issued_us.min(at_us);
                 }

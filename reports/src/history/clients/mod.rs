@@ -265,7 +265,7 @@ impl History<'_> {
             (from_us < self.times.healed_us())
                 .then(|| self.times.length(Span::new(from_us, waited.to_us)))
         });
-        waits.max_by_key(|wait| wait.us)
+        waits.reduce(Length::longer)
     }
 
     /// The longest time between two successes around a window, which no gap there can exceed. `None` if the second one is

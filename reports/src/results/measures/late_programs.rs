@@ -56,7 +56,8 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
             };
             named.push(pause);
             let span = Span::new(pause.0, pause.1);
-            let trouble = Trouble::LateProgram(late(history, client, &attempts, outage, span));
+            let late = late(history, client, &attempts, outage, span, end_us);
+            let trouble = Trouble::LateProgram(late);
             found.push(Aside { span, trouble });
         }
     }
@@ -69,15 +70,12 @@ fn late(
     attempts: &[(u64, &Attempt)],
     outage: &Outage,
     pause: Span,
+    end_us: u64,
 ) -> Late {
     let has = |slot| outage.slots.iter().any(|slots| slots.contains(slot));
     let mut own = attempts.to_vec();
     own.retain(|(_, attempt)| attempt.slot.is_none_or(has));
     let is_write = attempts.is_empty() || own.iter().any(|(_, attempt)| attempt.write.is_some());
-    let end_us = history
-        .times
-        .load_end_us()
-        .min(ended_us(&history.trace.records, client));
     let length = Length {
         us: pause.length_us(),
         is_lower_bound: pause.to_us == end_us,

@@ -214,10 +214,6 @@ impl Measures {
     pub(crate) fn from_history(history: &History<'_>, findings: &Findings) -> Self {
         let mut measures = Self::without_subjects(history, findings);
         subjects::add(&mut measures, history, findings);
-        let programs = own_figures::all(history.trace, findings, &measures.programs);
-        if let Some(facts) = measures.facts_mut() {
-            facts.programs = programs;
-        }
         measures
     }
 

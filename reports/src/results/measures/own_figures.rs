@@ -1,46 +1,19 @@
 //! The figures of each program by itself. The clients of the workload would end its gaps, and add to its losses.
 
-use std::cmp::Reverse;
-
-use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::Routes;
 use redrill_sim::trace::{ClientNumber, Event, Operation, Trace};
-use tiny_sort::stable::sort_by_key;
 
-use super::count;
-use super::programs::ProgramResult;
-use crate::history::{History, Length, NOTABLE_US, Part};
+use super::Measures;
+use crate::history::{History, Length, NOTABLE_US};
 use crate::results::facts::{OwnFigures, Standstill};
 
-pub(super) fn all(
-    trace: &Trace,
-    findings: &Findings,
-    results: &[ProgramResult],
-) -> Vec<OwnFigures> {
-    let programs = (0..)
-        .zip(&trace.header.clients)
-        .filter(|(client, info)| info.is_program && operations(trace, *client).next().is_some());
-    let mut all = Vec::from_iter(programs.map(|(client, info)| {
-        let result = results.iter().find(|result| result.name == info.name);
-        of(
-            trace,
-            findings,
-            client,
-            result.map_or(0, |result| result.lost_overtaken),
-        )
-    }));
-    sort_by_key(&mut all, |own| {
-        Reverse(own.standstill.map(|standstill| standstill.length.us))
-    });
-    all
-}
-
-fn of(trace: &Trace, findings: &Findings, client: ClientNumber, lost_late: u64) -> OwnFigures {
-    let part = Part {
-        client: Some(client),
-        ..Part::default()
+/// `None` unless the history and the measures are those of one program that has sent a command.
+pub(super) fn of(history: &History<'_>, measures: &Measures) -> Option<OwnFigures> {
+    let (Some(client), [program]) = (history.part.client, &measures.programs[..]) else {
+        return None;
     };
-    let history = History::of_part(trace, findings, part);
+    let trace = history.trace;
+    operations(trace, client).next()?;
     // A gap that its own end has left open says nothing.
     let has_ended = trace.records.iter().any(|record| {
         matches!(record.event, Event::ProgramEnded { client: own, .. } if own == client)
@@ -56,13 +29,12 @@ fn of(trace: &Trace, findings: &Findings, client: ClientNumber, lost_late: u64) 
     // A program that does both mostly stops with both.
     let longer_read = read
         .filter(|read| write.is_none_or(|write| read.length.us >= write.length.us + NOTABLE_US));
-    let lost = findings.ledger.lost.iter();
-    OwnFigures {
+    Some(OwnFigures {
         client,
         standstill: longer_read.or(write),
-        lost: count(lost.filter(|lost| lost.client == client)),
-        lost_late,
-    }
+        lost: measures.lost_acked_writes,
+        lost_late: program.lost_overtaken,
+    })
 }
 
 pub(super) fn standstill(

@@ -3,6 +3,7 @@
 //! We measure the run again, as if it had only the operations of that [`Part`]. So a measure has one definition. The price is
 //! another pass over the log for each part.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -11,11 +12,13 @@ use redrill_sim::scenario::subject::{Clients, Subject};
 use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic};
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
+use tiny_sort::stable::sort_by_key;
 
 use super::programs::{Exposure, OVERTAKEN};
-use super::{Measures, Value, count};
+use super::{Measures, Value, count, own_figures};
 use crate::history::{History, Length, NOTABLE_US, Part};
 use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
+use crate::results::facts::OwnFigures;
 use crate::results::summary::measured;
 
 /// With whether it is about writes.
@@ -172,6 +175,9 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
             measures.later_mut().hidden_miss = parts.hidden_miss(&limit, together);
         }
     }
+    if let Some(facts) = measures.facts_mut() {
+        facts.programs = parts.own_figures();
+    }
 }
 
 struct Parts<'t> {
@@ -187,6 +193,8 @@ struct MeasuredPart {
     waits: LiteMap<AnyMeasure, Length>,
     /// The measures of a program for which it had done its work before the first fault.
     untested: LiteMap<AnyMeasure, &'static str>,
+    /// If the part is one program, and that has sent a command.
+    own_figures: Option<OwnFigures>,
 }
 
 impl Parts<'_> {
@@ -212,6 +220,23 @@ impl Parts<'_> {
         let entry = self.measured.entry(subject.clone());
         let part = entry.or_insert_with(|| MeasuredPart::of(self.trace, self.findings, subject));
         part.as_ref()
+    }
+
+    /// The program that stood still for longest comes first.
+    fn own_figures(&mut self) -> Vec<OwnFigures> {
+        let clients = self.trace.header.clients.iter();
+        let programs = clients.filter(|client| client.is_program);
+        let mut all = Vec::from_iter(programs.filter_map(|program| {
+            let alone = Subject {
+                clients: Some(Clients::Named(program.name.clone())),
+                ..Subject::default()
+            };
+            self.part(&alone)?.own_figures.clone()
+        }));
+        sort_by_key(&mut all, |own| {
+            Reverse(own.standstill.map(|standstill| standstill.length.us))
+        });
+        all
     }
 
     /// A program that only puts data there first must not leave the limits of the others open.
@@ -350,6 +375,7 @@ impl MeasuredPart {
                 .iter()
                 .filter(|lost| part.has(lost.client, Some(lost.slot))),
         );
+        let own_figures = own_figures::of(&history, &measures);
         if part.client.is_some() {
             leave_out_overtaken(&mut measures);
         }
@@ -388,6 +414,7 @@ impl MeasuredPart {
             measures,
             waits,
             untested,
+            own_figures,
         })
     }
 
@@ -398,11 +425,18 @@ impl MeasuredPart {
         };
         let wait = self.waits.get(&limit.measure).copied();
         sample.ceiling = self.measures.ceiling(limit.measure, |_| wait);
-        let longer =
-            wait.filter(|wait| wait.ms() > sample.highest() && limit.statistic != Statistic::Count);
-        // An ordinary latency decides a maximum, but would lower a median.
-        let longer =
-            longer.filter(|wait| wait.us >= NOTABLE_US || limit.statistic == Statistic::Max);
+        let counts = |wait: &Length| {
+            let (is_longest, is_notable) = (wait.ms() > sample.highest(), wait.us >= NOTABLE_US);
+            match limit.statistic {
+                Statistic::Count => false,
+                Statistic::Max => is_longest || is_notable && wait.is_lower_bound,
+                // An ordinary latency would lower a median.
+                Statistic::Min | Statistic::Mean | Statistic::Median | Statistic::Percentile(_) => {
+                    is_longest && is_notable
+                }
+            }
+        };
+        let longer = wait.filter(counts);
         if wait.is_some_and(|wait| wait.is_lower_bound) {
             sample.upper_bound = None;
         }
