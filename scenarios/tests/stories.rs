@@ -460,6 +460,11 @@ fn the_first_paragraph_says_what_clients_got() {
 fn a_story_has_what_decided_and_what_came_later() {
     assert_answers(&[
         (
+            "step = [{ at = '1s', stall = 'm1', for = '3s' }, { at = '2s', stall = 'm1', for = '2500ms' }]",
+            "2.0 s m1 sleeps (DEBUG SLEEP 2.5).",
+            "agree. The other masters mark m1 as FAIL.",
+        ),
+        (
             "config.appendonly = 'yes'\nconfig.appendfsync = 'always'\nstep = [{ at = '1s', slow-disk = { node = 'm1', fsync = '300ms' }, for = '9s' }]",
             "outages in a row",
             "more outages",

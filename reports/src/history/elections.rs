@@ -241,6 +241,8 @@ impl Elections {
                 .retain(|voter| Some(*voter) != model.number(*from));
         } else if let Fact::VoteRefused { to, why, .. } = fact
             && let Some(election) = self.requests.last_mut(model.number(*to))
+            // The failed master refuses in any case.
+            && election.silent.contains(&node)
         {
             election.refusals.insert(node, **why);
             election.silent.retain(|voter| *voter != node);

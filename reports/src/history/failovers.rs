@@ -74,6 +74,10 @@ impl History<'_> {
         failover.is_false = failure.is_none();
         let short = || absences.rfind(|absence| absence.span.from_us <= failed_us);
         if let Some(absence) = failure.or_else(short) {
+            // Valkey also elects a replica for a master without slots. Nobody has waited for that since the failure.
+            if failover.promotion.slots.is_empty() && self.was_replaced(absence, won_us) {
+                return;
+            }
             failover.origin_us = absence.span.from_us;
             failover.has_cause = true;
             failover.fault = absence.fault;

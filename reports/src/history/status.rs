@@ -43,6 +43,14 @@ impl Nodes {
         self.all[usize::from(node)].status.at(at_us).cause == Some(Cause::Dead)
     }
 
+    /// The last time with this cause that has ended within a span.
+    pub(crate) fn last_ended(&self, node: NodeNumber, cause: Cause, span: Span) -> Option<Span> {
+        let all = self.get(node)?.status.touching(span);
+        let meant =
+            all.filter(|(own, status)| status.cause == Some(cause) && own.to_us <= span.to_us);
+        meant.map(|(own, _)| own).last()
+    }
+
     /// The longest time with this cause that touches a span. It goes on if the node is replaced meanwhile.
     pub(crate) fn whole(&self, node: NodeNumber, cause: Cause, span: Span) -> Option<Span> {
         let all = self.get(node)?.status.touching(span);

@@ -225,12 +225,21 @@ impl Claim<'_> {
             .run
             .log
             .times(|state| state.is_disturbed(self.nodes()[0]));
-        let away = away.iter().rfind(|span| span.from < self.event.at_ms)?;
-        let from_ms = Some(
-            away.from
-                .max(self.event.at_ms - 2.0 * self.run.case.timeouts_ms().end()),
-        )
-        .filter(|ms| *ms > 0.0)?;
+        let earliest_ms = self.event.at_ms - 2.0 * self.run.case.timeouts_ms().end();
+        let away = away.iter().find(|span| span.to > earliest_ms)?;
+        // A node that is stopped would miss the setting.
+        let is_other = |node: &u16| *node != self.nodes()[0];
+        let stops = self
+            .run
+            .log
+            .times(|state| state.stopped.iter().any(is_other));
+        let starts_ms = stops.iter().map(|stop| stop.to + 10.0);
+        let starts_ms =
+            starts_ms.filter(|ms| *ms < self.event.at_ms - self.run.case.timeouts_ms().end());
+        let from_ms = starts_ms.fold(away.from.max(earliest_ms), f64::max);
+        if from_ms <= 0.0 {
+            return None;
+        }
         edit.set_at(from_ms, &self.quicker());
         let other = edit.run()?;
         let Event::Node {
@@ -288,6 +297,10 @@ impl Claim<'_> {
             |fact| matches!(fact, Fact::ElectionStarted { master, .. } if other.log.state(at_ms).masters(shard).any(|own| other.trace.header.nodes[usize::from(own)].id == *master)),
         );
         Some(match self.cause {
+            // Without a quorum, a replica that has cleared its FAIL mark gets no new one.
+            Because::ElectionRetry if !has_asked && again.because.contains(&Because::NoQuorum) => {
+                Finding::Replaced
+            }
             Because::TooEarly | Because::ElectionRetry => confirmed_if(has_asked),
             // A later `scale-down` does the work of one that we have dropped.
             Because::ReplicaAbsent

@@ -423,7 +423,9 @@ fn check_losses(run: &Run) {
         missing,
         unread
     );
-    let fits = unread > 0 || !run.is_lower_bound("lost-acked-writes");
+    // Keys that expire are not read, and in a cluster that stays broken it is open who has them.
+    let is_open = run.case.has("ttl") && run.never_recovers();
+    let fits = unread > 0 || is_open || !run.is_lower_bound("lost-acked-writes");
     require!(
         run,
         fits,

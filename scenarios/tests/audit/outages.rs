@@ -88,6 +88,19 @@ fn check_form(run: &Run, outage: &Outage) {
     );
 }
 
+/// A master that wakes answers what has queued up, even if it stops again in that instant. And the write of a replaced
+/// master survives if one of its old replicas wins later.
+fn has_slipped_through(run: &Run, write: &Operation) -> bool {
+    let Some(node) = write.node else {
+        return false;
+    };
+    let pauses = run.log.times(|state| state.is_disturbed(node));
+    let has_woken = pauses.iter().any(|pause| write.span.contains(pause.to));
+    let mut wins = run.log.wins_of(write.shard);
+    let was_replaced = wins.any(|win| win.old == node && win.at < write.span.to);
+    has_woken || was_replaced && wins.any(|win| win.at > write.span.to)
+}
+
 /// A write that was both sent and answered during an outage was executed during it.
 fn check_writes(run: &Run, outage: &Outage) {
     let shard = run.log.shard(&outage.shard);
@@ -106,7 +119,7 @@ fn check_writes(run: &Run, outage: &Outage) {
         let is_kept = write.is_kept == Some(true);
         require!(
             run,
-            !is_kept,
+            !is_kept || has_slipped_through(run, write),
             "a shard is down, but keeps writes",
             outage,
             write.span

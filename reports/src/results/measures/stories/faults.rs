@@ -102,7 +102,8 @@ impl Log<'_> {
             FaultKind::Crash(how) => Injected::Crash(victims(), how),
             FaultKind::Restart => Injected::Start(nodes),
             FaultKind::Stall(StallKind::DebugSleep) => {
-                let sleep = self.history.nodes.whole(
+                // The command may have waited for the end of another sleep.
+                let sleep = self.history.nodes.last_ended(
                     *nodes.first()?,
                     Cause::Stalled(PauseKind::DebugSleep),
                     active,

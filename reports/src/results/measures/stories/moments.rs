@@ -60,7 +60,10 @@ impl Moment {
     }
 
     fn repeats(&self, earlier: &Self) -> bool {
-        self.at_ms - earlier.at_ms < AT_ONCE_MS && self.fact == earlier.fact
+        // Two outages can share a mark, and only the first has waited for it.
+        let is_same_mark =
+            [self.kind, earlier.kind] == [Kind::MarkedFail; 2] && self.record == earlier.record;
+        is_same_mark || self.at_ms - earlier.at_ms < AT_ONCE_MS && self.fact == earlier.fact
     }
 
     /// Takes in an earlier event that says the same about other masters.
