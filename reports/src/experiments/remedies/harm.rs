@@ -110,12 +110,12 @@ impl Harm {
 
     pub(super) const fn name(self) -> &'static str {
         match self {
-            Self::OutageMs => "outage",
-            Self::WriteGapMs => "write gap",
-            Self::LostWrites => "lost writes",
-            Self::FailedOperations => "failed operations",
-            Self::FailoversWithoutCrash => "failovers without a crash",
-            Self::FailedCode => "failures of your code",
+            Self::OutageMs => "the outage",
+            Self::WriteGapMs => "the time without writes",
+            Self::LostWrites => "the lost writes",
+            Self::FailedOperations => "the failed commands",
+            Self::FailoversWithoutCrash => "the failovers without a crash",
+            Self::FailedCode => "the failures of your code",
         }
     }
 

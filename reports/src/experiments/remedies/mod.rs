@@ -25,7 +25,7 @@ const MOST_PRICES: usize = 1;
 
 /// The table has them only if a remedy reduces them.
 const FURTHER_COLUMNS: [(Harm, &str); 3] = [
-    (Harm::FailedOperations, "errors"),
+    (Harm::FailedOperations, "failed"),
     (Harm::FailoversWithoutCrash, "failovers"),
     (Harm::FailedCode, "code fails"),
 ];
@@ -61,8 +61,8 @@ pub struct Remedy {
     pub increases: Vec<Harm>,
     /// What it makes worse with shorter and longer faults, and in the usual failures of a rehearsal, as sentences.
     pub prices: Vec<String>,
-    /// How many of the first prices are in lost data.
-    pub losses: usize,
+    /// Those of the prices that are in lost data.
+    pub losses: Vec<String>,
     /// What no run shows.
     pub cautions: Vec<String>,
 }
@@ -112,7 +112,7 @@ impl Remedies {
         let tried = counted(self.tried.len() as u64, "change");
         if self.tried.is_empty() {
             format!(
-                "No change was tried: the runs show no lost write, no outage or write gap of {} ms, and fewer than {} failed operations.",
+                "No change was tried: the runs show no lost write, no {} ms without service, and fewer than {} failed commands.",
                 Harm::OutageMs.least(),
                 Harm::FailedOperations.least()
             )
@@ -130,7 +130,7 @@ impl Remedies {
         }
     }
 
-    /// `outage from 8 s to 3 s`
+    /// `the outage from 8 s to 3 s`
     pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm]) -> String {
         let each = harms.iter().map(|harm| {
             format!(
@@ -145,17 +145,32 @@ impl Remedies {
 
     /// Those in lost data, and the others. Each is a sentence.
     pub(crate) fn prices(&self, remedy: &Remedy) -> [Vec<String>; 2] {
-        let raised = |is_loss: bool| {
+        let mut others = remedy.prices.clone();
+        others.retain(|price| !remedy.losses.contains(price));
+        [(true, remedy.losses.clone()), (false, others)].map(|(is_loss, elsewhere)| {
             let mut harms = remedy.increases.clone();
-            harms.retain(|harm| {
-                (*harm == Harm::LostWrites) == is_loss
-                    && remedy.means[harm].value > self.as_it_is[harm].value
-            });
-            (!harms.is_empty()).then(|| format!("It raises {}.", self.changes(remedy, &harms)))
-        };
-        let (losses, others) = remedy.prices.split_at(remedy.losses);
-        [(true, losses), (false, others)]
-            .map(|(is_loss, own)| raised(is_loss).into_iter().chain(own.to_vec()).collect())
+            harms.retain(|harm| (*harm == Harm::LostWrites) == is_loss);
+            [self.increases(remedy, harms), elsewhere].concat()
+        })
+    }
+
+    /// A harm that has become a lower bound is a cost too.
+    fn increases(&self, remedy: &Remedy, harms: Vec<Harm>) -> Vec<String> {
+        let (raised, unknown): (Vec<Harm>, Vec<Harm>) = harms
+            .into_iter()
+            .partition(|harm| remedy.means[harm].value > self.as_it_is[harm].value);
+        let mut all = Vec::new();
+        if !raised.is_empty() {
+            all.push(format!("It raises {}.", self.changes(remedy, &raised)));
+        }
+        if !unknown.is_empty() {
+            let names = Vec::from_iter(unknown.into_iter().map(Harm::name));
+            all.push(format!(
+                "With it, the runs show only a part of {}.",
+                list(&names)
+            ));
+        }
+        all
     }
 
     /// Writes stop for as long as either the nodes or the clients say.

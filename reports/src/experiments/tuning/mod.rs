@@ -7,7 +7,7 @@ pub(crate) mod tests;
 mod words;
 
 #[doc(hidden)]
-pub use self::words::BUSY_THRESHOLD;
+pub use self::words::{BUSY_THRESHOLD, pause_cost};
 
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;

@@ -455,6 +455,13 @@ impl Tuning {
     }
 }
 
+/// The cost of a lower node-timeout, for other advisers.
+#[must_use]
+pub fn pause_cost(tolerated_ms: f64) -> String {
+    let tolerated = seconds(tolerated_ms, f64::floor);
+    format!("A pause of more than {tolerated} s can cause a failover.")
+}
+
 /// With one decimal. A worst case is rounded to the safe side.
 fn seconds(ms: f64, round: fn(f64) -> f64) -> String {
     format!("{:.1}", round(ms / 100.0) / 10.0)

@@ -13,7 +13,7 @@ pub(super) fn work(lab: &Lab) {
         let runs: Vec<_> = variant.runs.into_values().collect();
         let drill = Arc::unwrap_or_clone(variant.drill).jobs(1);
         let found = panics::catch(|| drill.what_helps_with(&runs, &variant.is_replaced))
-            .and_then(|found| found);
+            .and_then(|found| found.map_err(|why| why.to_string()));
         lab.change(|state| {
             if !variant.is_replaced.load(Ordering::Relaxed) {
                 state.current.remedies = Some(found);

@@ -35,7 +35,7 @@ fn with_caution(mut change: Change, caution: &str) -> Change {
     change
 }
 
-fn allow_failovers(layout: &Layout, effects: &[Effect]) -> Option<Change> {
+pub(super) fn allow_failovers(layout: &Layout, effects: &[Effect]) -> Option<Change> {
     effects.iter().find(|it| it.stop.stays_down())?;
     let change = set(
         layout,
@@ -62,7 +62,7 @@ fn allow_migration(layout: &Layout, effects: &[Effect]) -> Option<Change> {
 
 /// A server that starts with `appendonly yes` loads only the append-only file. So that file must be complete before the
 /// line is in `redis.conf`.
-fn append_only_file(layout: &Layout, effects: &[Effect]) -> Option<Change> {
+pub(super) fn append_only_file(layout: &Layout, effects: &[Effect]) -> Option<Change> {
     effects.iter().find(|it| it.loss.is_grave())?;
     let change = set(
         layout,
@@ -74,7 +74,7 @@ fn append_only_file(layout: &Layout, effects: &[Effect]) -> Option<Change> {
     Some(with_caution(change, caution))
 }
 
-fn sync_each_second(layout: &Layout, effects: &[Effect]) -> Option<Change> {
+pub(super) fn sync_each_second(layout: &Layout, effects: &[Effect]) -> Option<Change> {
     effects
         .iter()
         .find(|it| matches!(it.loss, Loss::Unsaved { .. }))?;

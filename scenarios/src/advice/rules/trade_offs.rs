@@ -6,7 +6,7 @@ use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::tuning::BUSY_THRESHOLD;
 
-use super::settings::{OF_ELECTIONS, OF_FILES};
+use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
 use crate::advice::change::act::Setting;
 use crate::layout::Layout;
@@ -16,106 +16,138 @@ pub(crate) struct TradeOff {
     /// Those of one family are alternatives, the mildest first.
     pub(crate) family: &'static str,
     pub(crate) settings: Vec<Setting>,
+    pub(crate) how: &'static str,
     pub(crate) cautions: Vec<String>,
 }
 
-pub(crate) const LOWER_TIMEOUT: &str = "lower node-timeout";
 pub(crate) const HIGHER_TIMEOUT: &str = "higher node-timeout";
 
 /// Below this, ordinary forks and hiccups of the network replace masters.
 const LEAST_TIMEOUT_MS: u64 = 1000;
 
-/// Lines of `redis.conf`, and what the usual failures cannot show about them.
-const FIXED: &[(&str, &str)] = &[
+/// Lines of `redis.conf`, how they work, and what the usual failures cannot show about them.
+const FIXED: &[(&str, &str, &str)] = &[
     (
         "appendonly yes\nappendfsync always",
+        "Each write is on disk before it is acknowledged.",
         "Each write waits for the disk. If appendonly is off, use CONFIG SET first: a node that starts with appendonly yes and no append-only file is empty.",
     ),
     (
         "appendfsync everysec",
+        "Writes reach the disk each second, and no command waits for that.",
         "A power loss can cost the writes of 2 s.",
     ),
     (
         "appendfsync no",
+        "No command waits for a slow disk.",
         "A power loss can cost the writes of 30 s.",
     ),
     (
         "min-replicas-to-write 1\nmin-replicas-max-lag 2",
+        "A master that has lost its replica refuses writes that it could lose.",
         "A master without a replica in sync refuses all writes.",
     ),
     (
         "min-replicas-to-write 0",
+        "A master takes writes without a replica too.",
         "A master then takes writes that have no second copy.",
     ),
     (
         "cluster-require-full-coverage no",
+        "Healthy shards go on while another one is down.",
         "Your service must cope while only some keys are available.",
     ),
     (
         "cluster-allow-reads-when-down yes",
+        "Nodes go on serving reads while the cluster is down.",
         "A node that is cut off then answers with old data.",
     ),
     (
         "cluster-replica-validity-factor 0",
+        "A replica may take over however old its data are.",
         "A replica that has restarted empty can then be elected, which deletes all keys of its shard.",
     ),
     (
         "cluster-replica-validity-factor 10",
+        "A replica with old data may no longer take over.",
         "A shard stays down if its replicas have only old data.",
     ),
     (
         "cluster-allow-replica-migration yes\ncluster-migration-barrier 1",
+        "A spare replica moves to a master that has none.",
         "Replicas then move without regard to hosts and zones.",
     ),
     (
         "cluster-allow-replica-migration no",
+        "Replicas stay with their masters.",
         "A master that has lost its replicas then gets no other.",
     ),
     (
         "repl-backlog-size 256mb",
+        "A replica that was away gets only the missing writes, and no full sync.",
         "Each node needs that much more memory.",
     ),
     (
         "client-output-buffer-limit replica 2gb 2gb 60",
+        "A master keeps the writes that arrive during a long sync.",
         "A master may need that much more memory.",
     ),
     (
         "repl-timeout 600",
+        "A slow sync is no longer broken off.",
         "Nodes notice a dead replication link later.",
     ),
     (
         "repl-diskless-sync-delay 0",
+        "A full sync starts at once.",
         "Replicas then rarely share a full sync.",
     ),
     (
         "repl-diskless-load swapdb",
+        "A replica keeps its old data until the new ones are complete.",
         "A replica needs twice the memory during a full sync.",
     ),
     (
         "replica-lazy-flush yes",
+        "A replica answers while it deletes its old data.",
         "A replica needs more memory during a full sync.",
     ),
     (
         "stop-writes-on-bgsave-error no",
+        "A master takes writes although its snapshot has failed.",
         "Writes then go on while nothing is saved, so monitor the saves.",
     ),
     (
         "maxmemory-policy allkeys-lru",
+        "A full master deletes old keys to make room.",
         "This deletes keys, which do not count as lost. Use it only for a cache.",
     ),
     (
         "shutdown-timeout 30",
+        "A master that stops waits longer for its replicas.",
         "What stops the node must wait that long.",
     ),
     (
         "shutdown-on-sigterm failover",
+        "A master hands over to its replica before it stops.",
         "What stops the node must wait for the failover.",
     ),
 ];
 
+/// Rules of a plan, and how their settings work.
+const OF_PLAN: [(Rule, &str); 3] = [
+    (
+        append_only_file,
+        "A node that restarts reads its writes back from disk.",
+    ),
+    (sync_each_second, "Writes reach the disk each second."),
+    (allow_failovers, "Replicas may then take over."),
+];
+
 /// `longest_ms` is the longest pause after which a master was replaced. Some may change nothing, or not exist in the engine.
 pub(crate) fn all(layout: &Layout, longest_ms: f64) -> Vec<TradeOff> {
-    let fixed = FIXED.iter().map(|(lines, caution)| TradeOff {
+    let fixed = FIXED.iter().map(|(lines, how, caution)| TradeOff {
+        how,
         family: lines.split(' ').next().unwrap_or(lines),
         settings: lines
             .lines()
@@ -136,29 +168,27 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
         stop: Stop::UntilRepaired,
         loss: Loss::Unsaved { up_to_ms: None },
     }];
-    OF_FILES
-        .into_iter()
-        .chain(OF_ELECTIONS)
-        .filter_map(move |rule| {
-            let change = rule(layout, &worst)?;
-            let setting = change.acts().find_map(|(_, act)| {
-                let Act::Set { setting, .. } = act else {
-                    return None;
-                };
-                Some(setting.clone())
-            })?;
-            Some(TradeOff {
-                family: setting.name,
-                settings: vec![setting],
-                // The first is about the way.
-                cautions: change
-                    .cautions
-                    .iter()
-                    .skip(1)
-                    .map(Sentence::in_drill)
-                    .collect(),
-            })
+    OF_PLAN.into_iter().filter_map(move |(rule, how)| {
+        let change = rule(layout, &worst)?;
+        let setting = change.acts().find_map(|(_, act)| {
+            let Act::Set { setting, .. } = act else {
+                return None;
+            };
+            Some(setting.clone())
+        })?;
+        Some(TradeOff {
+            family: setting.name,
+            settings: vec![setting],
+            how,
+            // The first is about the way.
+            cautions: change
+                .cautions
+                .iter()
+                .skip(1)
+                .map(Sentence::in_drill)
+                .collect(),
         })
+    })
 }
 
 fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = TradeOff> {
@@ -176,15 +206,22 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
     // The present value is a change for nodes that have their own.
     [now_ms, lower_ms, higher_ms, tolerant_ms]
         .into_iter()
-        .map(move |ms| TradeOff {
-            family: if ms > now_ms {
-                HIGHER_TIMEOUT
+        .map(move |ms| {
+            let (family, how) = if ms > now_ms {
+                (
+                    HIGHER_TIMEOUT,
+                    "Waits longer for a master before it is replaced.",
+                )
             } else {
-                LOWER_TIMEOUT
-            },
-            settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-            cautions: Vec::from_iter(
-                (ms < now_ms && ms < 2 * busy_ms).then(|| BUSY_THRESHOLD.to_owned()),
-            ),
+                ("lower node-timeout", "Detects the failure sooner.")
+            };
+            TradeOff {
+                family,
+                how,
+                settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
+                cautions: Vec::from_iter(
+                    (ms < now_ms && ms < 2 * busy_ms).then(|| BUSY_THRESHOLD.to_owned()),
+                ),
+            }
         })
 }

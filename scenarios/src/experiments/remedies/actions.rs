@@ -12,6 +12,9 @@ const HEAD_START_US: u64 = 1_000_000;
 /// We assume that an alarm is answered in this time.
 const REACTION_US: u64 = 10_000_000;
 
+const HANDOVER: &str =
+    "The replica takes over while its master still runs, so nobody waits for a timeout.";
+
 pub(super) fn all(keys: &Table) -> Vec<Proposal> {
     let steps = keys.get("step").and_then(Value::as_array);
     let steps = steps.map_or(&[][..], Vec::as_slice);
@@ -38,6 +41,7 @@ fn before_stops(steps: &[Value]) -> Option<Proposal> {
     Some(Proposal::new(
         "handover",
         "CLUSTER FAILOVER before the stop".to_owned(),
+        HANDOVER,
         with_failovers(steps, failovers)?,
         "It needs a replica that is in sync. Wait until that has taken over.",
     ))
@@ -47,6 +51,7 @@ fn pre_stop() -> Proposal {
     Proposal::new(
         "handover",
         "CLUSTER FAILOVER in a preStop hook".to_owned(),
+        HANDOVER,
         vec!["supervisor.pre-stop=failover".to_owned()],
         "It needs a replica that is in sync, and does not help if a host fails.",
     )
@@ -62,6 +67,7 @@ fn after_full_disk(steps: &[Value]) -> Option<Proposal> {
     Some(Proposal::new(
         "way out",
         format!("CLUSTER FAILOVER after {}", seconds(REACTION_US)),
+        "The replica has room on its disk, and takes over with all writes.",
         with_failovers(steps, failovers)?,
         "The old master exits when it cannot save its new role.",
     ))
@@ -75,6 +81,7 @@ fn free_space(steps: &[Value]) -> Option<Proposal> {
     Some(Proposal::new(
         "space",
         format!("free disk space after {}", seconds(REACTION_US)),
+        "The master takes writes again once it can save them.",
         Some(Vec::from_iter(set)).filter(|set| !set.is_empty())?,
         "It needs an alarm. If a snapshot has failed, send BGSAVE too.",
     ))

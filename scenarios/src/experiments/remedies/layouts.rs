@@ -11,6 +11,8 @@ use crate::layout::{Layout, Nodes};
 
 const NEEDS_HOSTS: &str = "Each new node needs a host, and memory for its shard.";
 
+const SPREADS: &str = "One failure no longer takes all that an election needs.";
+
 /// The short forms come first. They are invalid if the drill lists its nodes, or names a replica that would be renamed.
 pub(super) fn all(layout: &Layout, hits: &Hits) -> Vec<Proposal> {
     let masters = layout.masters().len();
@@ -28,6 +30,7 @@ pub(super) fn all(layout: &Layout, hits: &Hits) -> Vec<Proposal> {
             Proposal::new(
                 "replicas",
                 "one more replica for each master".to_owned(),
+                "Another replica is left to take over, or to hold the writes.",
                 set,
                 NEEDS_HOSTS,
             )
@@ -37,6 +40,7 @@ pub(super) fn all(layout: &Layout, hits: &Hits) -> Vec<Proposal> {
         all.push(Proposal::new(
             "masters",
             "three masters".to_owned(),
+            "Two masters are left to elect a replica.",
             vec!["cluster.masters=3".to_owned()],
             NEEDS_HOSTS,
         ));
@@ -83,6 +87,7 @@ fn with_third_zone(layout: &Layout) -> Option<Proposal> {
     Some(Proposal::new(
         "placement",
         "a placement in three zones".to_owned(),
+        SPREADS,
         vec![set],
         "More traffic then crosses zones.",
     ))
@@ -101,6 +106,7 @@ fn placements(layout: &Layout) -> impl Iterator<Item = Proposal> {
         Some(Proposal {
             family: "placement",
             title: format!("another placement: {}", change.title.in_drill()),
+            how: SPREADS,
             set: difference(layout, &applied.after),
             cautions: vec![format!("The move {}.", applied.cost.in_words())],
         })

@@ -8,19 +8,21 @@ mod hits;
 mod layouts;
 mod neighbours;
 mod proposals;
-mod reasons;
+mod runner;
 mod variant;
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use indexmap::IndexSet;
 use redrill_reports::remedies::{Harm, Remedies, Remedy};
 use redrill_reports::summary::RunSummary;
-use redrill_sim::{RunError, in_parallel};
+use redrill_reports::tuning::pause_cost;
+use redrill_sim::RunError;
 use tiny_sort::stable::sort_by;
 
 use self::neighbours::{Finding, Neighbours};
+use self::runner::{NoAnswer, Runner};
 use self::variant::{Runs, Variant, setup};
 use super::tuning;
 use crate::advice::rehearsal::prices::{Price, Prices};
@@ -28,8 +30,6 @@ use crate::builder::Drill;
 use crate::run::RunDrillError;
 
 const MOST_SHOWN: usize = 4;
-
-const INTERRUPTED: &str = "interrupted before it was known what helps";
 
 /// We add fresh seeds up to each of these numbers, until the best change is certain.
 const FRESH_SEEDS: [u64; 3] = [10, 30, 80];
@@ -55,9 +55,13 @@ impl Drill {
             return Err(RunError::Threads(why.to_owned()).into());
         }
         let outcome = self.clone().without_repairs().simulate(&|_| ())?;
-        Ok(self
-            .what_helps_with(&outcome.summary.runs, &AtomicBool::new(false))
-            .map_err(RunError::Threads)?)
+        match self.what_helps_with(&outcome.summary.runs, &AtomicBool::new(false)) {
+            Ok(found) => Ok(found),
+            Err(NoAnswer::Run(error)) => Err(error.into()),
+            Err(why @ (NoAnswer::Interrupted | NoAnswer::Costs(_))) => {
+                Err(RunError::Threads(why.to_string()).into())
+            }
+        }
     }
 
     /// [`Self::what_helps`] for a caller that has run its seeds.
@@ -69,17 +73,16 @@ impl Drill {
         &self,
         runs: &[RunSummary],
         stop: &AtomicBool,
-    ) -> Result<Remedies, String> {
+    ) -> Result<Remedies, NoAnswer> {
         let mut found = Remedies::default();
         let worst = worst_seeds(runs);
         if worst.is_empty() {
             return Ok(found);
         }
-        let jobs = self.threads().map_err(|error| error.to_string())?;
+        let jobs = self.threads()?;
         let mut search = Search {
             drill: self,
-            jobs,
-            stop,
+            runner: Runner { jobs, stop },
             before: Runs::default(),
             variants: Vec::new(),
         };
@@ -96,7 +99,7 @@ impl Drill {
                 found.unconfirmed = search.titles();
             }
         }
-        search.check_stop()?;
+        search.runner.check_stop()?;
         Ok(found)
     }
 }
@@ -116,15 +119,14 @@ fn worst_seeds(runs: &[RunSummary]) -> Vec<u64> {
 
 struct Search<'a> {
     drill: &'a Drill,
-    jobs: usize,
-    stop: &'a AtomicBool,
+    runner: Runner<'a>,
     before: Runs,
     /// Those that may still help.
     variants: Vec<Variant>,
 }
 
 impl Search<'_> {
-    fn propose(&mut self) -> Result<(), String> {
+    fn propose(&mut self) -> Result<(), NoAnswer> {
         let layout = setup(self.drill)?.layout;
         let (scenario, keys) = (self.drill.scenario(), self.drill.keys());
         let runs = &self.before.summaries;
@@ -150,15 +152,8 @@ impl Search<'_> {
             .collect()
     }
 
-    fn check_stop(&self) -> Result<(), String> {
-        if self.stop.load(Ordering::Relaxed) {
-            return Err(INTERRUPTED.to_owned());
-        }
-        Ok(())
-    }
-
     /// Gives all drills the runs that they lack of these seeds, and drops the variants that do not help.
-    fn run(&mut self, seeds: &[u64]) -> Result<(), String> {
+    fn run(&mut self, seeds: &[u64]) -> Result<(), NoAnswer> {
         let variants = self
             .variants
             .iter_mut()
@@ -170,27 +165,19 @@ impl Search<'_> {
                 .map(move |seed| (index, *seed))
         };
         let work: Vec<_> = (0..all.len()).flat_map(missing).collect();
-        let done = in_parallel(work.len(), self.jobs, |job| {
-            let (index, seed) = work[job];
-            (!self.stop.load(Ordering::Relaxed)).then(|| variant::run(all[index].0, seed))
-        });
-        for ((index, _), run) in work.into_iter().zip(
-            done.map_err(|error| error.to_string())?
-                .into_iter()
-                .flatten(),
-        ) {
-            let (summary, hits) = run.map_err(|error| error.to_string())?;
+        let drills = work.iter().map(|(index, seed)| (all[*index].0, *seed));
+        let done = self.runner.run(&Vec::from_iter(drills))?;
+        for ((index, _), (summary, hits)) in work.into_iter().zip(done) {
             all[index].1.summaries.push(summary);
             all[index].1.hits.push(hits);
         }
-        self.check_stop()?;
         self.variants
             .retain_mut(|variant| variant.may_help(&self.before));
         Ok(())
     }
 
     /// Returns the seeds that have run.
-    fn confirm(&mut self, first: u64) -> Result<Range<u64>, String> {
+    fn confirm(&mut self, first: u64) -> Result<Range<u64>, NoAnswer> {
         self.before = Runs::default();
         for variant in &mut self.variants {
             variant.runs = Runs::default();
@@ -234,8 +221,8 @@ impl Search<'_> {
         best
     }
 
-    fn add_remedies(&self, found: &mut Remedies) -> Result<(), String> {
-        let mut neighbours = Neighbours::new(self.drill, found.seeds.start, self.jobs, self.stop);
+    fn add_remedies(&self, found: &mut Remedies) -> Result<(), NoAnswer> {
+        let mut neighbours = Neighbours::new(self.drill, found.seeds.start, self.runner);
         let mut advised = Vec::new();
         for variant in self.best() {
             if advised.len() == MOST_SHOWN {
@@ -250,7 +237,8 @@ impl Search<'_> {
             }
         }
         if !advised.is_empty() {
-            let prices = Prices::new(setup(self.drill)?, self.jobs, self.stop)?;
+            let Runner { jobs, stop } = self.runner;
+            let prices = Prices::new(setup(self.drill)?, jobs, stop).map_err(NoAnswer::Costs)?;
             for (variant, finding) in advised {
                 found
                     .remedies
@@ -265,10 +253,10 @@ impl Search<'_> {
         variant: &Variant,
         finding: &Finding,
         prices: &Prices<'_>,
-    ) -> Result<Remedy, String> {
+    ) -> Result<Remedy, NoAnswer> {
         let mut remedy = Remedy::default();
         remedy.title.clone_from(&variant.proposal.title);
-        remedy.how = variant.proposal.how_it_works().to_owned();
+        remedy.how = variant.proposal.how.to_owned();
         remedy.set.clone_from(&variant.proposal.set);
         remedy.cautions.clone_from(&variant.proposal.cautions);
         remedy.means = Harm::means(&variant.runs.summaries);
@@ -278,33 +266,29 @@ impl Search<'_> {
             .map(|(harm, _)| harm)
             .filter(|harm| !remedy.reduces.contains(harm))
             .collect();
-        let Price { losses, others } = prices.of(&setup(&variant.drill)?)?;
+        let Price { losses, others } = prices
+            .of(&setup(&variant.drill)?)
+            .map_err(NoAnswer::Costs)?;
         let of_neighbours = finding
             .losses
             .iter()
             .map(|(neighbour, means)| neighbour.loss(*means));
-        remedy.prices = of_neighbours.chain(losses).collect();
-        remedy.losses = remedy.prices.len();
+        remedy.losses = of_neighbours.chain(losses).collect();
+        remedy.prices.clone_from(&remedy.losses);
         remedy.prices.extend(self.pause(&variant.drill)?);
         remedy.prices.extend(others);
         Ok(remedy)
     }
 
     /// What `tune` says about a lower node-timeout.
-    fn pause(&self, changed: &Drill) -> Result<Option<String>, String> {
+    fn pause(&self, changed: &Drill) -> Result<Option<String>, NoAnswer> {
         let [old_us, new_us] =
             [self.drill, changed].map(|drill| drill.scenario().config.node_timeout_us());
         if new_us >= old_us {
             return Ok(None);
         }
-        let tolerated_ms =
-            tuning::tolerated_pause_ms(&setup(changed)?.layout, self.jobs, self.stop)?;
-        Ok(tolerated_ms.map(|ms| {
-            let tenths = (ms / 100.0).floor();
-            format!(
-                "A pause of more than {:.1} s can cause a failover.",
-                tenths / 10.0
-            )
-        }))
+        let Runner { jobs, stop } = self.runner;
+        let tolerated_ms = tuning::tolerated_pause_ms(&setup(changed)?.layout, jobs, stop);
+        Ok(tolerated_ms.map_err(NoAnswer::Costs)?.map(pause_cost))
     }
 }

@@ -2,14 +2,13 @@
 //! supervisor if it lets a node exit. The price is a few runs for each of them, which are too few to show a rare loss.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::remedies::{Harm, Neighbour, Objection};
 use redrill_reports::summary::RunSummary;
-use redrill_sim::in_parallel;
 use toml::Value;
 
-use super::variant::{self, Runs, Variant};
+use super::runner::{NoAnswer, Runner};
+use super::variant::{Runs, Variant};
 use crate::advice::change::durations::seconds;
 use crate::advice::rules::trade_offs::HIGHER_TIMEOUT;
 use crate::builder::Drill;
@@ -22,8 +21,7 @@ const LENGTHS: [&str; 2] = ["for", "restart-after"];
 pub(super) struct Neighbours<'a> {
     drill: &'a Drill,
     seeds: Range<u64>,
-    jobs: usize,
-    stop: &'a AtomicBool,
+    runner: Runner<'a>,
     /// The runs without a change.
     before: Vec<(Neighbour, Vec<RunSummary>)>,
 }
@@ -43,23 +41,17 @@ pub(super) struct Finding {
 }
 
 impl<'a> Neighbours<'a> {
-    pub(super) fn new(
-        drill: &'a Drill,
-        first_seed: u64,
-        jobs: usize,
-        stop: &'a AtomicBool,
-    ) -> Self {
+    pub(super) fn new(drill: &'a Drill, first_seed: u64, runner: Runner<'a>) -> Self {
         Self {
             drill,
             seeds: first_seed..first_seed + SEEDS,
-            jobs,
-            stop,
+            runner,
             before: Vec::new(),
         }
     }
 
     /// `before` are the runs of the drill itself.
-    pub(super) fn judge(&mut self, variant: &Variant, before: &Runs) -> Result<Finding, String> {
+    pub(super) fn judge(&mut self, variant: &Variant, before: &Runs) -> Result<Finding, NoAnswer> {
         let mut all = vec![Neighbour::Shorter, Neighbour::Longer];
         all.extend(
             (variant.runs.has_exit() && !before.has_exit()).then_some(Neighbour::Supervised),
@@ -84,7 +76,7 @@ impl<'a> Neighbours<'a> {
     }
 
     /// `None` if the drill has no such neighbour.
-    fn pair(&mut self, neighbour: Neighbour, variant: &Variant) -> Result<Option<Pair>, String> {
+    fn pair(&mut self, neighbour: Neighbour, variant: &Variant) -> Result<Option<Pair>, NoAnswer> {
         let Some(set) = overrides(self.drill, neighbour) else {
             return Ok(None);
         };
@@ -108,19 +100,10 @@ impl<'a> Neighbours<'a> {
         }))
     }
 
-    fn run(&self, drill: &Drill) -> Result<Vec<RunSummary>, String> {
-        let seeds = Vec::from_iter(self.seeds.clone());
-        let done = in_parallel(seeds.len(), self.jobs, |job| {
-            (!self.stop.load(Ordering::Relaxed)).then(|| variant::run(drill, seeds[job]))
-        });
-        let runs = done.map_err(|error| error.to_string())?.into_iter();
-        runs.map(|run| {
-            let (summary, _) = run
-                .ok_or(super::INTERRUPTED)?
-                .map_err(|error| error.to_string())?;
-            Ok(summary)
-        })
-        .collect()
+    fn run(&self, drill: &Drill) -> Result<Vec<RunSummary>, NoAnswer> {
+        let work = Vec::from_iter(self.seeds.clone().map(|seed| (drill, seed)));
+        let runs = self.runner.run(&work)?.into_iter();
+        Ok(runs.map(|(summary, _)| summary).collect())
     }
 }
 

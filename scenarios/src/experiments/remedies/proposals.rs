@@ -17,6 +17,8 @@ pub(super) struct Proposal {
     /// Those of one family are alternatives, the mildest first.
     pub(super) family: &'static str,
     pub(super) title: String,
+    /// How it works, as a sentence.
+    pub(super) how: &'static str,
     pub(super) set: Vec<String>,
     pub(super) cautions: Vec<String>,
 }
@@ -25,12 +27,14 @@ impl Proposal {
     pub(super) fn new(
         family: &'static str,
         title: String,
+        how: &'static str,
         set: Vec<String>,
         caution: &str,
     ) -> Self {
         Self {
             family,
             title,
+            how,
             set,
             cautions: vec![caution.to_owned()],
         }
@@ -47,6 +51,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
         |TradeOff {
              family,
              mut settings,
+             how,
              cautions,
          }| {
             settings.retain(|setting| changes_a_node(&layout.scenario, setting));
@@ -61,6 +66,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
             (!settings.is_empty()).then(|| Proposal {
                 family,
                 title: list(&lines),
+                how,
                 set,
                 cautions,
             })
@@ -148,6 +154,7 @@ pub(super) fn of_clients(scenario: &Scenario, keys: &Table, runs: &[RunSummary])
         all.push(Proposal::new(
             "refresh",
             title,
+            "Clients learn of a new master sooner.",
             vec!["workload.refresh-interval=1s".to_owned()],
             "Most libraries can refresh after a failure instead.",
         ));
@@ -156,19 +163,22 @@ pub(super) fn of_clients(scenario: &Scenario, keys: &Table, runs: &[RunSummary])
 }
 
 fn wait(replicas: usize) -> Proposal {
-    let (title, caution) = match replicas {
+    let (title, how, caution) = match replicas {
         0 => (
             "clients use no WAIT".to_owned(),
+            "Clients no longer depend on a replica.",
             "An acknowledged write may then have no second copy.",
         ),
         _ => (
             format!("clients use WAIT {replicas}"),
+            "A client trusts a write only once a replica has it.",
             "Each write takes a round trip more, and one that fails may still be applied.",
         ),
     };
     Proposal::new(
         "wait",
         title,
+        how,
         vec![format!("workload.wait-for-replicas={replicas}")],
         caution,
     )
@@ -191,18 +201,26 @@ fn client_timeout(keys: &Table, old_us: u64, new_us: u64) -> Proposal {
         .iter()
         .map(|group| format!("workload.clients.{group}timeout={time}"))
         .collect();
-    let (family, caution) = if new_us > old_us {
+    let (family, how, caution) = if new_us > old_us {
         (
             "longer client timeout",
+            "Commands wait until the shard is back.",
             "Requests then wait for that long instead of failing.",
         )
     } else {
         (
             "shorter client timeout",
+            "Clients give up on a silent node sooner, and ask another.",
             "Slower replies then count as failures.",
         )
     };
-    Proposal::new(family, format!("a client timeout of {time}"), set, caution)
+    Proposal::new(
+        family,
+        format!("a client timeout of {time}"),
+        how,
+        set,
+        caution,
+    )
 }
 
 /// The newest release of the same product, and then of the other one.
@@ -218,11 +236,16 @@ pub(super) fn of_engines(scenario: &Scenario) -> Vec<Proposal> {
         .flatten()
         .filter(|engine| **engine != scenario.engine && scenario.servers.is_none());
     let proposals = others.map(|engine| {
-let name = engine.name();
-let caution = if engine.is_valkey() == is_valkey { "`redrill upgrade` shows what else changes." } else { "This is another product, which may not read your data files. Check the way with `redrill upgrade`." };
+        let name = engine.name();
+        let caution = if engine.is_valkey() == is_valkey {
+            "`redrill upgrade` shows what else changes."
+        } else {
+            "This is another product, which may not read your data files. Check the way with `redrill upgrade`."
+        };
         Proposal::new(
             "engine",
             format!("the engine {name}"),
+            "This server handles the same failure differently.",
             vec![format!("engine={name}")],
             caution,
         )

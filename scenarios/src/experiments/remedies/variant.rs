@@ -1,13 +1,11 @@
 //! A drill with one change, and how its runs compare with those of the drill as it is.
 
-use std::sync::OnceLock;
-
 use redrill_reports::remedies::{Harm, Reduction};
 use redrill_reports::summary::RunSummary;
-use redrill_sim::RunError;
 
 use super::hits::Hits;
 use super::proposals::Proposal;
+use super::runner::NoAnswer;
 use crate::advice::change::durations::seconds;
 use crate::advice::rehearsal::prices::Setup;
 use crate::builder::Drill;
@@ -43,23 +41,12 @@ pub(super) struct Variant {
     hopes: Vec<Harm>,
 }
 
-/// A change with which the drill cannot run is no reason to give up the others.
-pub(super) fn run(drill: &Drill, seed: u64) -> Result<(RunSummary, Hits), RunError> {
-    let hits = OnceLock::new();
-    let summary = match drill.try_seed(seed, &|run| _ = hits.set(run.trace.map(Hits::of))) {
-        Err(error @ (RunError::Plan(_) | RunError::TooManyClients(_))) => {
-            RunSummary::failed(seed, error.to_string())
-        }
-        other => other?,
-    };
-    Ok((summary, hits.into_inner().flatten().unwrap_or_default()))
-}
-
-pub(super) fn setup(drill: &Drill) -> Result<Setup, String> {
+pub(super) fn setup(drill: &Drill) -> Result<Setup, NoAnswer> {
     // How real nodes are administered does not restrict what a drill can try.
     let layout = drill
-        .layout(&[])?
-        .with_keys(|keys| drop(keys.remove("operations")))?;
+        .layout(&[])
+        .and_then(|layout| layout.with_keys(|keys| drop(keys.remove("operations"))))
+        .map_err(NoAnswer::Costs)?;
     Ok(Setup {
         layout,
         waits_for: drill.scenario().workload.wait_for_replicas,
