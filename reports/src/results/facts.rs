@@ -535,6 +535,8 @@ pub(crate) struct Late {
 /// What it did for most of the time after the shard was back.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Meanwhile {
+    /// From the new master.
+    IsCutOff,
     ConnectsToDead(NodeNumber),
     Retries(NodeNumber),
     Waits(NodeNumber),

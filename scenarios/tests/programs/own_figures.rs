@@ -13,6 +13,8 @@ use crate::one_line;
 
 const KILL: &str = "{ at = '1s', crash = 'm1' }";
 const CUT: &str = "{ at = '1s', cut = 'm1', for = '8s' }";
+const SPLIT: &str =
+    "{ at = '1s', crash = 'm1' }, { at = '1s', partition = ['shop', 'r1'], for = '8s' }";
 const LOSS: &str = "{ at = '1s', block = { from = 'm1', to = 'r1' }, for = '1s' }, { at = '1900ms', crash = 'm1', how = 'power-off' }";
 
 /// What the shop does after an error.
@@ -43,7 +45,7 @@ async fn shop(cluster: Cluster, then: Then) {
 
 fn summary(steps: &str, then: Then, seeds: u64) -> Summary {
     let text = format!(
-        "duration = '10s'\nconfig.cluster-node-timeout = 1000\nconverge-within = '8s'\nstep = [{steps}]"
+        "duration = '10s'\nconfig.cluster-node-timeout = 1000\nconverge-within = '8s'\nprogram = [{{ name = 'shop' }}]\nstep = [{steps}]"
     );
     let drill = Drill::parse(&text).unwrap().seeds(0..seeds);
     let drill = drill.client("shop", move |cluster| shop(cluster, then));
@@ -106,7 +108,7 @@ fn text(summary: &Summary) -> String {
 }
 
 /// For the list of all sentences.
-pub(crate) fn examples() -> [Summary; 9] {
+pub(crate) fn examples() -> [Summary; 10] {
     [
         impatient(true),
         paused("GET", false),
@@ -114,6 +116,7 @@ pub(crate) fn examples() -> [Summary; 9] {
         paused("INCR", true),
         summary(KILL, Then::Stays, 1),
         summary(CUT, Then::Stays, 1),
+        summary(SPLIT, Then::Stays, 1),
         summary(KILL, Then::Sleeps, 1),
         summary(LOSS, Then::FindsReplica, 1),
         summary(LOSS, Then::FindsReplica, 2),
@@ -125,6 +128,7 @@ fn a_late_program_is_told_with_what_it_did_after_its_shard_was_back() {
     for (steps, then, what) in [
         (KILL, Then::Stays, "kept connecting to the dead m1."),
         (CUT, Then::Stays, "kept trying m1 in vain."),
+        (SPLIT, Then::Stays, "was cut off from its new master."),
         (KILL, Then::Sleeps, "then did not try it for 4."),
     ] {
         let text = text(&summary(steps, then, 1));
@@ -204,5 +208,26 @@ fn a_reply_that_a_program_may_have_given_up_is_neither_a_success_nor_a_loss() {
             has_timeout,
             "{text}"
         );
+    }
+}
+
+#[test]
+fn a_lock_that_is_refused_for_long_is_told_only_if_that_is_new() {
+    // A lock of 2.5 s is taken once at this time, or again and again.
+    for (from_ms, to_ms, is_told) in [(3500, 3700, true), (0, 9000, false)] {
+        let text = "duration = '7s'\nworkload.clients = []\nstep = [{ at = '3s', crash = 'r2' }]";
+        let locker = move |cluster: Cluster| async move {
+            let (mut link, started) = (Link::to(0, &cluster), Instant::now());
+            while !cluster.is_over() {
+                let is_long = (from_ms..to_ms).contains(&started.elapsed().as_millis());
+                let lasts_ms = if is_long { 2500 } else { 50 };
+                let _ = link.send(&format!("SET orders 1 NX PX {lasts_ms}")).await;
+                pause(100).await;
+            }
+        };
+        let drill = Drill::parse(text).unwrap().client("shop", locker);
+        let text = self::text(&drill.simulate(&|_| ()).unwrap().summary);
+        let told = "each `SET orders` got nil for 2.";
+        assert_eq!(text.contains(told), is_told, "{text}");
     }
 }

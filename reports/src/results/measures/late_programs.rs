@@ -10,7 +10,7 @@ use tiny_sort::stable::sort_by_key;
 
 use super::{meanwhile, own_figures};
 use crate::history::{History, Length, Outage, Span, Window};
-use crate::results::facts::{Aside, Late, Trouble};
+use crate::results::facts::{Aside, Late, Meanwhile, Trouble};
 
 /// A program is late if it has no success for this long after the slots are served again, µs.
 const LATE_US: u64 = 3_000_000;
@@ -80,14 +80,21 @@ fn late(
         us: pause.length_us(),
         is_lower_bound: pause.to_us == end_us,
     };
-    // Once the drill has undone its faults, a dead master answers again.
-    let horizon_us = history.times.horizon_us(outage.span.to_us);
-    let after = Span::new(outage.span.to_us, pause.to_us).until(horizon_us);
+    // Once the drill has undone its faults, a dead master answers again. But a moment before that shows nothing.
+    let whole = Span::new(outage.span.to_us, pause.to_us);
+    let faulty = whole.until(history.times.horizon_us(whole.from_us));
+    let meanwhile = if history.window(outage).out_of_reach.contains(&client) {
+        Meanwhile::IsCutOff
+    } else if faulty.length_us() < IDLE_US {
+        meanwhile::of(history, &own, whole)
+    } else {
+        meanwhile::of(history, &own, faulty)
+    };
     Late {
         standstill: own_figures::standstill(history.trace, client, is_write, length),
         shard: outage.shard,
         outage_us: outage.span.length_us(),
-        meanwhile: meanwhile::of(history, &own, after),
+        meanwhile,
     }
 }
 

@@ -32,6 +32,11 @@ impl Late {
         let (name, shard) = (names.client(self.standstill.client), names.node(self.shard));
         let outage = time(self.outage_us);
         match self.meanwhile {
+            Meanwhile::IsCutOff => {
+                say!(
+                    "{shard}'s shard was back after {outage}, but {name} was cut off from its new master."
+                )
+            }
             Meanwhile::ConnectsToDead(node) => say!(
                 "{shard}'s shard was back after {outage}, but {name} kept connecting to the dead {}.",
                 names.node(node)

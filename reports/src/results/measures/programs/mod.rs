@@ -1,6 +1,7 @@
 //! How each program of the user has done.
 
 mod exposure;
+mod locks;
 mod problem;
 mod repeated;
 mod verdict;
@@ -11,7 +12,7 @@ use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
 use redrill_sim::log::hidden_event::HiddenEvent;
-use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Trace};
+use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Outcome, Trace};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +20,7 @@ pub(crate) use self::exposure::Exposure;
 pub use self::problem::{Problem, ProblemKind};
 pub use self::repeated::RepeatedWrites;
 use self::verdict::Surroundings;
-use super::{RunTimes, ms};
+use super::{RunTimes, count, ms};
 use crate::history::{History, Part};
 use crate::text::{counted, grouped, rough_time};
 
@@ -31,7 +32,7 @@ pub struct ProgramResult {
     pub name: String,
     /// Its commands that succeeded, without those that libraries send by themselves.
     pub succeeded: u64,
-    /// Its commands and connects that failed.
+    /// Its commands and connects that failed, and the redirects that it did not follow.
     pub failed: u64,
     /// Its commands that got an error about themselves, such as `WRONGTYPE`. As operations, they were served.
     pub rejected: u64,
@@ -187,7 +188,7 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
     };
     let results = programs
         .iter()
-        .filter_map(|program| program.result(around, program.exposure(history)));
+        .filter_map(|program| program.result(around, history));
     results.collect()
 }
 
@@ -233,7 +234,8 @@ struct Program<'a> {
 
 impl Program<'_> {
     /// `None` if the log has nothing about it, as an older one.
-    fn result(&self, around: Surroundings, exposure: Exposure) -> Option<ProgramResult> {
+    fn result(&self, around: Surroundings, history: &History<'_>) -> Option<ProgramResult> {
+        let exposure = self.exposure(history);
         let mut problems = self.errors();
         if problems.is_empty() && self.info.must_work {
             let problem = self.problem_in_commands(around);
@@ -252,6 +254,7 @@ impl Program<'_> {
         let cut_short =
             self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
         let mut unchecked_commands = self.unchecked_commands();
+        unchecked_commands.extend(self.locked_out(history));
         if self.info.must_work && problems.is_empty() && !around.has_error {
             unchecked_commands.extend(self.without_work());
         }
@@ -276,6 +279,7 @@ impl Program<'_> {
     fn counts(&self) -> ProgramResult {
         let mut result = ProgramResult {
             name: self.info.name.clone(),
+            failed: self.unfollowed_redirects(),
             ..ProgramResult::default()
         };
         let mut since_us = None;
@@ -304,6 +308,15 @@ impl Program<'_> {
             }
         }
         result
+    }
+
+    /// As attempts they were answered, so only the operations show them.
+    fn unfollowed_redirects(&self) -> u64 {
+        let records = self.trace.records.iter();
+        count(records.filter(|record| {
+            matches!(&record.event, Event::Operation(operation)
+                if operation.client == self.client && operation.outcome == Outcome::TooManyRedirects)
+        }))
     }
 
     fn notes(&self, exposure: &Exposure) -> Vec<String> {
