@@ -67,6 +67,7 @@ codes! {
     TOO_FEW_MASTERS = "too-few-masters",
     NO_REPLICA = "no-replica",
     FAILOVER_DISABLED = "failover-disabled",
+    LOW_NODE_TIMEOUT = "low-node-timeout",
     MIN_REPLICAS = "min-replicas",
     FILES_NOT_KEPT = "files-not-kept",
     NO_APPEND_ONLY_FILE = "no-append-only-file",

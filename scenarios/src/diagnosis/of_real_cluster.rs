@@ -8,6 +8,7 @@ use super::join::join;
 use super::of_failures::{conflicts, unprotected};
 use super::phrases::ask_for_plan;
 use super::replies::{Replies, pairs};
+use super::rules::low_node_timeout::low_node_timeout;
 use super::rules::unknown_fact::{self, Checked};
 use super::rules::{
     all_stopped, cluster_down, cluster_state_fail, incomplete_list, master_hangs,
@@ -201,6 +202,8 @@ fn warnings(settings: &ChosenSettings<'_>, signs: Vec<Diagnostic>) -> Vec<Diagno
     all.extend(unread_input::of_addresses(known));
     all.extend(missing_masterauth::suspected(imported));
     all.extend(pod_setup::find(known));
+    let timeout = settings.get("cluster-node-timeout");
+    all.extend(timeout.and_then(low_node_timeout));
     all
 }
 

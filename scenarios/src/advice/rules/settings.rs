@@ -5,6 +5,7 @@ use redrill_reports::rehearsal::{Effect, Loss};
 use tiny_sort::stable::sort_by_key;
 
 use super::configure::{set, set_masterauth};
+use super::trade_offs::MIGRATION_CAUTION;
 use crate::advice::change::Change;
 use crate::advice::change::act::Setting;
 use crate::layout::Layout;
@@ -53,11 +54,12 @@ fn allow_migration(layout: &Layout, effects: &[Effect]) -> Option<Change> {
     effects.iter().find(|it| it.stop.stays_down())?;
     let forbids =
         |it: &Config| it.min_replicas_to_write > 0 && it.get(NAME).is_some_and(|it| it == "no");
-    Some(set(
+    let change = set(
         layout,
         &lacking(layout, forbids)?,
         &Setting::new(NAME, "yes"),
-    ))
+    );
+    Some(with_caution(change, MIGRATION_CAUTION))
 }
 
 /// A server that starts with `appendonly yes` loads only the append-only file. So that file must be complete before the

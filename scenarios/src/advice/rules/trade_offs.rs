@@ -9,6 +9,7 @@ use redrill_reports::tuning::BUSY_THRESHOLD;
 use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
 use crate::advice::change::act::Setting;
+use crate::diagnosis::rules::low_node_timeout::LEAST_TIMEOUT_MS;
 use crate::layout::Layout;
 
 /// Directives that are set together.
@@ -22,8 +23,9 @@ pub(crate) struct TradeOff {
 
 pub(crate) const HIGHER_TIMEOUT: &str = "higher node-timeout";
 
-/// Below this, ordinary forks and hiccups of the network replace masters.
-const LEAST_TIMEOUT_MS: u64 = 1000;
+pub(super) const MIGRATION_CAUTION: &str = "Replicas then move without regard to hosts and zones, and one that has just moved can \
+    take over without the keys. Give each master two replicas (finding replica-without-data), and turn it off before CLUSTER \
+    FAILOVER FORCE (finding datacentre-switch).";
 
 /// Lines of `redis.conf`, how they work, and what the usual failures cannot show about them.
 const FIXED: &[(&str, &str, &str)] = &[
@@ -45,12 +47,12 @@ const FIXED: &[(&str, &str, &str)] = &[
     (
         "min-replicas-to-write 1\nmin-replicas-max-lag 2",
         "A master that has lost its replica refuses writes that it could lose.",
-        "A master without a replica in sync refuses all writes.",
+        "A master without a replica in sync refuses all writes. Set it to 0 on the target of a CLUSTER MIGRATION IMPORT (finding import-drops-keys).",
     ),
     (
         "min-replicas-to-write 0",
         "A master takes writes without a replica too.",
-        "A master then takes writes that have no second copy.",
+        "A master then takes writes that have no second copy, even on both sides of a partition (finding two-majorities).",
     ),
     (
         "cluster-require-full-coverage no",
@@ -75,12 +77,12 @@ const FIXED: &[(&str, &str, &str)] = &[
     (
         "cluster-allow-replica-migration yes\ncluster-migration-barrier 1",
         "A spare replica moves to a master that has none.",
-        "Replicas then move without regard to hosts and zones.",
+        MIGRATION_CAUTION,
     ),
     (
         "cluster-allow-replica-migration no",
         "Replicas stay with their masters.",
-        "A master that has lost its replicas then gets no other.",
+        "A master that has lost its replicas then gets no other. After a reshard, check the role of a replaced master that returns (finding empty-master-keeps-shard).",
     ),
     (
         "repl-backlog-size 256mb",
@@ -224,4 +226,42 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
                 ),
             }
         })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The settings that the first part of a page tells operators to make.
+    fn advised(page: &str) -> Vec<(String, String)> {
+        let advice = page.split("\nAffected:").next().unwrap();
+        let advice = advice
+            .replace("\n- ", " set ")
+            .replace('\n', " ")
+            .to_lowercase();
+        let settings = advice.split("set `").skip(1);
+        let pairs = settings.filter_map(|rest| rest.split_once('`')?.0.split_once(' '));
+        Vec::from_iter(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())))
+    }
+
+    #[test]
+    fn a_setting_against_the_advice_of_a_finding_names_that_finding() {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/findings");
+        let mut conflicts = 0;
+        for entry in std::fs::read_dir(folder).unwrap() {
+            let path = entry.unwrap().path();
+            let finding = path.file_stem().unwrap().to_str().unwrap();
+            for (name, value) in advised(&std::fs::read_to_string(&path).unwrap()) {
+                for (lines, _, caution) in FIXED {
+                    let mut own = lines.lines().filter_map(|line| line.split_once(' '));
+                    if own.any(|(own, other)| own == name && other != value) {
+                        conflicts += 1;
+                        let wanted = format!("(finding {finding})");
+                        assert!(caution.contains(&wanted), "{lines} lacks {wanted}");
+                    }
+                }
+            }
+        }
+        assert!(conflicts > 0, "no advice was read");
+    }
 }

@@ -10,6 +10,7 @@ pub(crate) mod cluster_state_fail;
 pub(crate) mod failover_disabled;
 pub(crate) mod files_not_kept;
 pub(crate) mod incomplete_list;
+pub(crate) mod low_node_timeout;
 pub(crate) mod majority_in_one_zone;
 pub(crate) mod majority_on_one_host;
 pub(crate) mod master_down;
