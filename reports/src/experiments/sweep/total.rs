@@ -8,7 +8,7 @@ use statrs::distribution::{ContinuousCDF, StudentsT};
 
 use super::failures::{failures, has_outage_without_failover};
 use super::statistics::Statistics;
-use super::weather_runs::{DAYS_PER_YEAR, by_seed, loss_rate, pause_rate};
+use super::weather_runs::{DAYS_PER_YEAR, after_drift, by_seed, loss_rate, pause_rate};
 use super::{Faults, PerDay, Sweep, SweepData, YearlyCosts};
 use crate::results::measures::Scope;
 use crate::results::summary::RunSummary;
@@ -135,6 +135,14 @@ impl Sweep {
         let statistics = &self.statistics[configuration];
         let rate = statistics.rate(measure)?;
         Some(Total::of_rate(rate, 1.0, statistics.is_incomplete(measure)))
+    }
+
+    /// Whether failovers move the masters, and the weather depends on where they are. Yearly estimates are then only for the
+    /// drill's placement, so people see the intervals alone.
+    pub(crate) fn has_drift(&self) -> bool {
+        let configurations = self.data.configurations.iter();
+        let mut runs = configurations.flat_map(|configuration| &configuration.runs);
+        runs.any(|run| after_drift(run).is_some())
     }
 
     /// Whether a master really failed in some run.

@@ -6,6 +6,7 @@
 pub(crate) mod tests;
 mod words;
 
+pub(crate) use self::words::busy_caution;
 #[doc(hidden)]
 pub use self::words::{BUSY_THRESHOLD, pause_cost};
 

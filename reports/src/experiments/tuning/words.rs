@@ -165,13 +165,8 @@ impl Tuning {
             None => {}
         }
         let is_new = |value: &u64| Some(*value) != self.data.current_ms;
-        if self
-            .recommended_ms
-            .filter(is_new)
-            .is_some_and(|value| value < 2 * DEFAULT_BUSY_MS)
-        {
-            sentences.push(BUSY_THRESHOLD.to_owned());
-        }
+        let new_ms = self.recommended_ms.filter(is_new);
+        sentences.extend(new_ms.and_then(busy_caution).map(str::to_owned));
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(
                 "With so low a value, a fork or a few lost packets can be enough for a failover. These runs had neither."
@@ -453,6 +448,11 @@ impl Tuning {
         );
         vec![Block::sentence(about), Block::Commands(commands.collect())]
     }
+}
+
+/// For a new node-timeout, beside the default `busy-reply-threshold`.
+pub(crate) fn busy_caution(timeout_ms: u64) -> Option<&'static str> {
+    (timeout_ms < 2 * DEFAULT_BUSY_MS).then_some(BUSY_THRESHOLD)
 }
 
 /// The cost of a lower node-timeout, for other advisers.

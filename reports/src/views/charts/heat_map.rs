@@ -23,7 +23,7 @@ pub(super) enum HeatMapStatistic {
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Cell {
     Value(f64),
-    /// No event was observed. The rate is below this bound.
+    /// No event was observed, or only a range is known. The rate is below this bound.
     Below(f64),
     /// The value lies among events that had not happened when their run ended.
     Never,
@@ -46,7 +46,7 @@ impl HeatMapStatistic {
     }
 
     /// `None` if nothing was measured.
-    fn of(self, statistics: &Statistics) -> Option<Cell> {
+    fn of(self, statistics: &Statistics, has_drift: bool) -> Option<Cell> {
         let value = match self {
             Self::Failovers => {
                 let runs = statistics.measure(Measure::Failovers)?.runs_with_any;
@@ -55,6 +55,9 @@ impl HeatMapStatistic {
             }
             Self::FalseFailovers => {
                 let rate = statistics.measure(Measure::FalseFailovers)?.rate()?;
+                if has_drift {
+                    return Some(Cell::Below(rate.high? * DAYS_PER_YEAR));
+                }
                 if let Some(high) = rate.high.filter(|high| rate.amount == 0.0 && *high > 0.0) {
                     return Some(Cell::Below(high * DAYS_PER_YEAR));
                 }
@@ -97,12 +100,13 @@ pub(super) fn draw(sweep: &Sweep, shown: HeatMapStatistic, look: Look) -> Option
     if columns.min(rows) < 1 || columns.max(rows) > MAX {
         return None;
     }
+    let has_drift = sweep.has_drift();
     let mut cells = vec![vec![Cell::Nothing; columns]; rows];
     for (configuration, statistics) in sweep.data.configurations.iter().zip(&sweep.statistics) {
         if let [column, row] = configuration.value_indexes[..]
             && let Some(cell) = cells.get_mut(row).and_then(|row| row.get_mut(column))
         {
-            *cell = shown.of(statistics).unwrap_or(Cell::Nothing);
+            *cell = shown.of(statistics, has_drift).unwrap_or(Cell::Nothing);
         }
     }
     let is_nothing = |cell: &Cell| match cell {

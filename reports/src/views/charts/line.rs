@@ -40,6 +40,8 @@ pub(super) struct Line {
     pub(super) line_style: SeriesStyle,
     /// Whether the intervals are drawn as a band instead of vertical lines.
     pub(super) is_banded: bool,
+    /// Whether only the intervals are drawn.
+    pub(super) is_range: bool,
     pub(super) points: Vec<Option<Point>>,
 }
 
@@ -129,6 +131,9 @@ impl Line {
     /// Draws the line. A value that lies beyond the end of the runs is drawn as an arrow to the
     /// top.
     pub(super) fn draw(&self, frame: &mut Frame, plot: Rect, xs: &[f64], scale: &Scale) {
+        if self.is_range {
+            return self.ranges(frame, plot, xs, scale);
+        }
         if self.is_banded {
             self.band(frame, xs, scale);
         }
@@ -138,6 +143,21 @@ impl Line {
         for (point, x) in self.points.iter().zip(xs) {
             let Some(point) = point else { continue };
             self.point(frame, plot, *x, point, scale);
+        }
+    }
+
+    fn ranges(&self, frame: &mut Frame, plot: Rect, xs: &[f64], scale: &Scale) {
+        let colour = self.line_style.colour;
+        for (point, &x) in self.points.iter().zip(xs) {
+            let Some(point) = point else { continue };
+            let low = point.low.map_or(plot.bottom, |low| scale.at(low));
+            match point.high.map(|high| scale.at(high)) {
+                Some(high) => {
+                    frame.sheet.line((x, low), (x, high), colour, 5.0);
+                    frame.reserve(Rect::new(x - 3.0, high, x + 3.0, low));
+                }
+                None => frame.arrow((x, low), (x, plot.top), colour),
+            }
         }
     }
 

@@ -34,13 +34,13 @@ struct Candidate {
     on_front: bool,
 }
 
-/// Returns `None` if no configuration has both measures.
+/// Returns `None` if no configuration has both measures, or if the rates are only ranges.
 pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
     let (delay, rate) = (sweep.advice.pareto.delay, sweep.advice.pareto.rate);
     let has_p99 = has_p99(sweep);
     let quantile = if has_p99 { "p99" } else { "p95" };
     let candidates = candidates(sweep, has_p99);
-    if candidates.is_empty() {
+    if candidates.is_empty() || sweep.has_drift() {
         return None;
     }
     let title = "Pareto front: fast failovers against false ones";

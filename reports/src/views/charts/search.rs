@@ -59,6 +59,7 @@ pub(super) fn draw(found: &Breaks, look: Look) -> Sheet {
                 legend: None,
                 line_style: style(number),
                 is_banded: true,
+                is_range: false,
                 points: (line.points.iter())
                     .map(|point| share(point, trials.lines.len() == 1))
                     .collect(),

@@ -30,6 +30,7 @@ pub(super) fn draw(tuning: &Tuning, look: Look) -> Sheet {
         legend: None,
         line_style: style(experiment),
         is_banded: true,
+        is_range: false,
         points: tuning
             .rows
             .iter()

@@ -45,12 +45,12 @@ fn can_compare_losses(sweep: &Sweep) -> bool {
     others.iter().all(is_better)
 }
 
-/// With one line of configurations, the parts; otherwise the sum of each line.
+/// With one line of configurations and with estimates, the parts; otherwise the sum of each line.
 fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
     let costs = &layout.sweep.advice.costs;
     let by_failures = |it: &YearlyCosts| it.failure_minutes;
     let by_mistakes = |it: &YearlyCosts| it.false_failover_minutes;
-    let totals = layout.lines_of(true, |index| point(layout.sweep.total(index)?));
+    let totals = layout.yearly_lines(true, |index| point(layout.sweep.total(index)?));
     let lines = |of: &dyn Fn(&YearlyCosts) -> Option<f64>| {
         layout.lines_of(true, |index| {
             of(&costs[index]).filter(|it| *it > 0.0).map(exact)
@@ -65,7 +65,7 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
         named.collect::<Vec<Line>>()
     };
     let lines = match layout.series.len() {
-        1 => [
+        1 if !layout.sweep.has_drift() => [
             named("both", 0, totals),
             named("real failures", 1, lines(&by_failures)),
             named("false failovers", 2, lines(&by_mistakes)),
@@ -89,7 +89,7 @@ fn outages<'a>(layout: &Layout<'a>) -> Panel<'a> {
 fn pauses<'a>(layout: &Layout<'a>) -> Panel<'a> {
     Panel {
         title: "minutes down per year in pauses without a failover".to_owned(),
-        lines: layout.lines_of(false, |index| point(layout.sweep.pauses(index)?)),
+        lines: layout.yearly_lines(false, |index| point(layout.sweep.pauses(index)?)),
         goals: Vec::new(),
         references: Vec::new(),
         is_rate: true,
@@ -110,7 +110,7 @@ fn rate<'a>(layout: &Layout<'a>, measure: Measure, title: &str) -> Panel<'a> {
     let statistics = &layout.sweep.statistics;
     Panel {
         title: title.to_owned(),
-        lines: layout.lines_of(false, |index| {
+        lines: layout.yearly_lines(false, |index| {
             // A lower bound is not drawn, because it would look like a result.
             let measured = statistics[index].measure(measure);
             let rate = measured.filter(|it| it.lower_bounds == 0)?.rate()?;

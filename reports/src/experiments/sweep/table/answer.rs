@@ -2,17 +2,18 @@
 
 use redrill_node::{Change, Config};
 
+use super::figures::Figures;
 use super::recommendation::{PAUSES, long_time, number, rounded_up};
-use super::year::count;
 use super::{Page, found, percent_of, varied};
 use crate::experiments::sweep::advice::OnlyMeasures;
 use crate::experiments::sweep::goal::Judgement;
-use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
+use crate::experiments::sweep::record::{limits_false_failovers, needed_ms, node_timeouts};
 use crate::experiments::sweep::tested::not_tested;
 use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
+use crate::experiments::tuning::busy_caution;
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -42,6 +43,9 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
+    if let Some(caution) = lower_timeout_ms(sweep).and_then(busy_caution) {
+        lead.to_do = format!("{} {caution}", lead.to_do);
+    }
     let configurations = sweep.data.configurations.iter();
     let all = counted(configurations.len() as u64, "configuration");
     let failing = configurations.clone().filter(|it| it.failed_seeds() > 0);
@@ -63,6 +67,14 @@ pub fn answer(sweep: &Sweep) -> Lead {
         lead.is_alarm = true;
     }
     lead
+}
+
+/// That of the chosen configuration, if the drill has a higher one.
+fn lower_timeout_ms(sweep: &Sweep) -> Option<u64> {
+    let (all_ms, own_ms) = node_timeouts(&sweep.data)?;
+    let chosen = sweep.advice.chosen?;
+    let is_new = sweep.data.current != Some(chosen);
+    (is_new && all_ms[chosen] < own_ms).then_some(all_ms[chosen] as u64)
 }
 
 /// [`answer`] for the terminal.
@@ -135,7 +147,7 @@ fn basis(sweep: &Sweep) -> String {
     {
         let mut line = format!(
             "False failovers with this choice: {} per year.",
-            count(rate)
+            Figures::of(sweep).count(rate)
         );
         if !data.all_goals().any(|goal| limits_false_failovers(&goal)) {
             line += " No objective limits this rate.";

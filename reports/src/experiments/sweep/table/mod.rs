@@ -2,6 +2,7 @@
 //! it.
 
 mod answer;
+mod figures;
 mod found;
 mod recommendation;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use redrill_sim::checkers::{LossCause, Verdict};
 use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
 use tiny_sort::stable::sort_by_key;
 
+use self::figures::Figures;
 use super::compare::{self, BetterOrWorse};
 use super::goal::{Judged, Judgement};
 use super::statistics::{MeasureStatistics, PerDay, QuantileEstimate, Statistics};
@@ -438,12 +440,13 @@ impl<'a> Page<'a> {
         if has_lengths {
             columns.extend(["lasting p50", "lasting p95"]);
         }
+        let figures = Figures::of(self.sweep);
         self.table(&columns, |it| {
             let rate = |measure| {
                 let rate = it.rate(measure);
                 rate.map_or_else(
                     || NONE.to_owned(),
-                    |rate| it.marked(measure, rate.amount, per_year(&rate)),
+                    |rate| it.marked(measure, rate.amount, per_year(&rate, figures)),
                 )
             };
             let length = it.measure(Measure::MistakeTime);
@@ -818,13 +821,18 @@ fn rate_number(value: f64) -> String {
 }
 
 /// Formats a rate: `380 [330, 430]`, or `< 12` if nothing was observed. Only what is impossible is `0`.
-fn per_year(rate: &PerDay) -> String {
+fn per_year(rate: &PerDay, figures: Figures) -> String {
     let number = |per_day: f64| rate_number(per_day * DAYS_PER_YEAR);
     let high = rate.high.map_or_else(|| "?".to_owned(), number);
     match (rate.amount > 0.0, rate.high) {
         (false, Some(0.0)) => "0".to_owned(),
         (false, _) => format!("< {high}"),
-        (true, _) => format!("{} [{}, {high}]", number(rate.estimate), number(rate.low)),
+        (true, _) => match figures {
+            Figures::Estimates => {
+                format!("{} [{}, {high}]", number(rate.estimate), number(rate.low))
+            }
+            Figures::Ranges => format!("[{}, {high}]", number(rate.low)),
+        },
     }
 }
 

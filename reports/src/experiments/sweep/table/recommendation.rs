@@ -192,11 +192,12 @@ impl Page<'_> {
             let values = self.sweep.statistics_of(configuration, goal.measure);
             let is_exact =
                 judged.values > 0 && values.is_some_and(|values| values.lower_bounds == 0);
-            match judged.estimate.filter(|_| is_exact) {
-                Some(estimate) => {
+            let is_range = goal.statistic == GoalStatistic::PerDay && self.sweep.has_drift();
+            match judged.estimate {
+                Some(estimate) if is_exact && !is_range => {
                     format!("{} (estimate: {})", goal.text, in_unit_of(&goal, estimate))
                 }
-                None => goal.text.clone(),
+                Some(_) | None => goal.text.clone(),
             }
         });
         each.collect::<Vec<_>>().join(", ")

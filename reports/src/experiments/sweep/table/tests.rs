@@ -390,6 +390,23 @@ fn a_difference_of_few_runs_has_no_interval() {
 }
 
 #[test]
+fn with_drifting_masters_a_yearly_rate_is_only_a_range() {
+    let [estimate, range] = ["for 150 (147 to 153) minutes", "for 147 to 153 minutes"];
+    let mut data = lenient(&[FAST, SLOW]);
+    assert_says(data.clone(), &[estimate, "Pareto front: fast"], &[range]);
+    let run = &mut data.configurations[0].runs[0];
+    *run.measures.as_mut().unwrap().weather_after_drift_mut() = Some(run.weather_runs.clone());
+    assert_says(data, &[range], &["150 ", "Pareto front: fast"]);
+}
+
+#[test]
+fn only_a_lower_timeout_comes_with_the_busy_threshold() {
+    let words = ["Keep busy-reply-threshold well below"];
+    assert_says(lenient(&[FAST, SLOW]), &words, &[]);
+    assert_says(lenient(&[SLOW, FAST]), &[], &words);
+}
+
+#[test]
 fn an_invariant_that_breaks_only_after_a_drift_counts() {
     let mut data = lenient(&[FAST, SLOW]);
     assert_says(data.clone(), &[], &["failed a check"]);

@@ -1,12 +1,12 @@
 //! What a year costs, in sentences and in a table. Two configurations differ only if their intervals do not overlap.
 
+use super::figures::{Figures, is_unseen};
 use super::recommendation::number;
 use super::{NONE, Page};
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::total::Cost;
-use crate::experiments::sweep::weather_runs::after_drift;
 use crate::experiments::sweep::{Sweep, Total};
-use crate::results::measures::{Measures, Value};
+use crate::results::measures::Measures;
 use crate::text::counted;
 
 impl Page<'_> {
@@ -18,13 +18,14 @@ impl Page<'_> {
 
     /// Continues "Writes stop".
     pub(super) fn outages(&self, advised: usize) -> String {
+        let figures = Figures::of(self.sweep);
         let sweep = self.sweep;
         let with = match sweep.advice.chosen {
             Some(_) => String::new(),
             None => format!("with {} ", self.values(advised).join(", ")),
         };
         let pauses = sweep.pauses(advised).filter(|it| it.high != Some(0.0));
-        let minutes = |it: Total| format!("{with}for {} minutes per year", words(it));
+        let minutes = |it: Total| format!("{with}for {} minutes per year", figures.words(it));
         let mut runs = sweep.data.configurations[advised].runs.iter();
         let is_calm = runs.all(|run| run.measures.as_ref().is_some_and(Measures::is_calm));
         let outages = sweep.counted_outages();
@@ -32,8 +33,8 @@ impl Page<'_> {
             (Some(failovers), Some(pauses)) if pauses.estimate > 0.0 => format!(
                 "{}: {} in {outages}, and {} in pauses without a failover",
                 minutes(failovers.plus(pauses)),
-                rough(failovers),
-                rough(pauses)
+                figures.rough(failovers),
+                figures.rough(pauses)
             ),
             (Some(failovers), Some(_)) => format!(
                 "{} in {outages}. The runs saw no pause without a failover, so that time is unknown",
@@ -52,6 +53,7 @@ impl Page<'_> {
     }
 
     fn outages_of_today(&self, advised: usize) -> Option<String> {
+        let figures = Figures::of(self.sweep);
         let sweep = self.sweep;
         let (today, name) = self.today(advised)?;
         let differing = |of: Cost| {
@@ -59,11 +61,11 @@ impl Page<'_> {
         };
         Some(
             match (differing(Sweep::downtime), differing(Sweep::total)) {
-                (Some(all), _) => format!(". With {name}, it is {} minutes", words(all)),
+                (Some(all), _) => format!(". With {name}, it is {} minutes", figures.words(all)),
                 (None, Some(failovers)) => format!(
                     ". With {name}, {} take {} minutes, and the total with pauses is not clearly different",
                     sweep.counted_outages(),
-                    words(failovers)
+                    figures.words(failovers)
                 ),
                 (None, None) => {
                     format!(". In this yearly sum, the runs show no clear difference from {name}")
@@ -74,9 +76,13 @@ impl Page<'_> {
 
     /// Continues "Lost:".
     pub(super) fn losses(&self, advised: usize) -> String {
+        let figures = Figures::of(self.sweep);
         let own = self.sweep.lost_writes(advised);
         let text = match (own.estimate > 0.0, own.is_at_least, own.high) {
-            (true, ..) => format!("{} writes per year, at the load of the drill", words(own)),
+            (true, ..) => format!(
+                "{} writes per year, at the load of the drill",
+                figures.words(own)
+            ),
             (false, true, _) => return "unknown".to_owned(),
             (false, false, Some(high)) if high > 0.0 => {
                 "no write in these runs, which does not prove that none can be lost".to_owned()
@@ -92,7 +98,10 @@ impl Page<'_> {
                 format!("{text}. With {name}, losses are rarer: its runs had none")
             }
             lost if own.differs(lost) => {
-                format!("{text}. With {name}, it is {} per year", words(lost))
+                format!(
+                    "{text}. With {name}, it is {} per year",
+                    figures.words(lost)
+                )
             }
             _ => format!("{text}. The runs show no clear difference from {name}"),
         }
@@ -111,6 +120,7 @@ impl Page<'_> {
     }
 
     pub(super) fn yearly_costs(&mut self) {
+        let figures = Figures::of(self.sweep);
         let sweep = self.sweep;
         let data = &sweep.data;
         let failures = match sweep.failures_per_year() {
@@ -120,13 +130,9 @@ impl Page<'_> {
                 number(failures)
             ),
         };
-        let mut runs = data
-            .configurations
-            .iter()
-            .flat_map(|configuration| &configuration.runs);
-        if runs.any(|run| after_drift(run).is_some()) {
-            self.line("  Failovers move the masters, and this weather depends on where they are. The estimates are for the \
-                 drill's placement. The intervals also cover a year in which nobody moves them back.");
+        if sweep.has_drift() {
+            self.line("  Failovers move the masters, and this weather depends on where they are. So each figure is a range: \
+                 from the drill's placement to a year in which nobody moves them back.");
         }
         self.line(&format!(
             "  One year{failures}, with 95 % intervals. A shard takes no writes in real failures and false failovers, \
@@ -147,10 +153,12 @@ impl Page<'_> {
                 Judgement::Missed => "missed",
             });
             let cells = [
-                sweep.total(index).map(words),
-                sweep.pauses(index).map(amount),
-                sweep.false_failovers(index).map(count),
-                Some(amount(sweep.lost_writes(index))),
+                sweep.total(index).map(|total| figures.words(total)),
+                sweep.pauses(index).map(|total| figures.amount(total)),
+                sweep
+                    .false_failovers(index)
+                    .map(|total| figures.count(total)),
+                Some(figures.amount(sweep.lost_writes(index))),
             ];
             let cells = cells.map(|it| it.unwrap_or_else(|| NONE.to_owned()));
             judgement
@@ -223,43 +231,4 @@ impl Page<'_> {
             ));
         }
     }
-}
-
-/// `1.6`, `>= 1.6` or `unknown`.
-fn rough(total: Total) -> String {
-    let (value, at_least) = (total.estimate, total.is_at_least);
-    Value { value, at_least }.marked(">= ", number(value))
-}
-
-/// `1.6 (1.5 to 1.8)`
-fn words(total: Total) -> String {
-    match total.high.filter(|high| *high > 0.0 && !total.is_at_least) {
-        Some(high) => format!(
-            "{} ({} to {})",
-            rough(total),
-            number(total.low),
-            number(high)
-        ),
-        None => rough(total),
-    }
-}
-
-/// Events. If none was seen, their upper bound; only what is impossible is 0.
-pub(super) fn count(total: Total) -> String {
-    match total.high {
-        Some(high) if total.estimate == 0.0 && high > 0.0 => format!("< {}", number(high)),
-        Some(_) | None => amount(total),
-    }
-}
-
-/// Minutes or writes. If none were seen, they have no upper bound, because one event can have any size.
-fn amount(total: Total) -> String {
-    match is_unseen(total) {
-        true => "none seen".to_owned(),
-        false => words(total),
-    }
-}
-
-fn is_unseen(total: Total) -> bool {
-    total.estimate == 0.0 && total.high != Some(0.0) && !total.is_at_least
 }

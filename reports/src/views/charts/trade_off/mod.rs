@@ -200,7 +200,7 @@ impl<'a> Layout<'a> {
         let is_drawn = |it: &&ReferencePoint| it.measure == delay || Some(it.measure) == also;
         panels[0].references = references.iter().filter(is_drawn).collect();
         let rate = self.sweep.advice.pareto.rate;
-        let rates = self.lines_of(false, |index| {
+        let rates = self.yearly_lines(false, |index| {
             let per_day = self.sweep.statistics[index].rate(rate)?;
             Some(Point::from(per_day).times(DAYS_PER_YEAR))
         });
@@ -222,6 +222,7 @@ impl<'a> Layout<'a> {
             let point =
                 |index: usize| Some(of(self.sweep.statistics[index].measure(measure)?).into());
             Line {
+                is_range: false,
                 name: name.to_owned(),
                 legend: Some(legend),
                 line_style: SeriesStyle::of(self.theme, style),
@@ -293,12 +294,23 @@ impl<'a> Layout<'a> {
                 name: self.series_name(configurations),
                 line_style: SeriesStyle::of(self.theme, number),
                 is_banded,
+                is_range: false,
                 points: configurations
                     .iter()
                     .map(|configuration| point((*configuration)?))
                     .collect(),
             });
         lines.collect()
+    }
+
+    pub(super) fn yearly_lines(
+        &self,
+        is_banded: bool,
+        point: impl Fn(usize) -> Option<Point>,
+    ) -> Vec<Line> {
+        let is_range = self.sweep.has_drift();
+        let lines = self.lines_of(is_banded, point).into_iter();
+        lines.map(|line| Line { is_range, ..line }).collect()
     }
 
     /// The values of a line on the other axes.
