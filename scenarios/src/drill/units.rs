@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use redrill_reports::sweep::PERIODS;
+
 pub(crate) use redrill_sim::words::{duration_text, number_text};
 
 /// Longest duration that a drill may contain.
@@ -128,14 +130,16 @@ impl FromText for Rate {
         let per_s = match unit {
             "/s" => number,
             "/m" | "/min" => number / 60.0,
-            "/h" => number / 3600.0,
-            "/d" | "/day" => number / 86_400.0,
             other => {
-                return Err(
-                    unknown_unit(other, unit_at, &["/s", "/min", "/h", "/day"]).help(
+                let mut periods = PERIODS.iter();
+                let known = periods.find(|(name, _)| other.strip_prefix('/') == Some(name));
+                let Some((_, days)) = known else {
+                    let units = ["/s", "/min", "/h", "/day", "/week", "/month", "/year"];
+                    return Err(unknown_unit(other, unit_at, &units).help(
                         "write \"200/s\" for a rate per second, or \"6/h\" for a rate per hour",
-                    ),
-                );
+                    ));
+                };
+                number / (days * 86_400.0).round()
             }
         };
         if per_s > 1e7 {
@@ -311,6 +315,9 @@ mod tests {
     fn rates_and_sizes_are_read() {
         assert_eq!(Rate::from_text("200/s").unwrap().per_s, 200.0);
         assert_eq!(Rate::from_text("30/min").unwrap().per_s, 0.5);
+        for text in ["3600/h", "86400/day", "604800/week", "2592000/month"] {
+            assert_eq!(Rate::from_text(text).unwrap().per_s, 1.0);
+        }
         assert!(Rate::from_text("200").is_err());
         assert_eq!(
             Bandwidth::from_text("1Gbit/s").unwrap().bytes_per_s,
