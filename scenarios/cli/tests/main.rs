@@ -37,6 +37,7 @@ mod runs;
 mod serve;
 mod sessions;
 mod shards;
+mod stalls;
 mod support;
 mod sweeps;
 mod unknown;

@@ -825,6 +825,30 @@ fn logs_without_a_cluster_are_named() {
 }
 
 #[test]
+fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_once() {
+    let said = |replaced_s: f64| {
+        let folder = tempfile::tempdir().unwrap();
+        let old = format!(
+            "1 M Node configuration loaded, I'm ID1\n1 M Ready to accept connections\n3 M Cluster state changed: ok
+            {replaced_s} M Configuration change detected. Reconfiguring myself as a replica of ID2"
+        );
+        let new = format!(
+            "1 S Node configuration loaded, I'm ID2\n9 S FAIL message received from ID3 about ID1
+            9.1 S Start of election delayed for 800 milliseconds (rank #0, offset 5).
+            9.9 S Starting a failover election for epoch 7.\n9.9 S Failover election won: I'm the new master.
+            {replaced_s} M Clear FAIL state for node ID1: master without slots is reachable again."
+        );
+        for (name, log) in [("old.log", old), ("new.log", new)] {
+            fs::write(folder.path().join(name), written(&log)).unwrap();
+        }
+        let incident = explain(&read(&[folder.path().to_owned()]));
+        incident.diagnostics[0].title.in_drill()
+    };
+    assert_says(&said(9.95), "was silent for at least the node-timeout");
+    assert_says(&said(10.7), "was silent for at least 1.70 s plus");
+}
+
+#[test]
 fn a_cut_fail_message_is_used_or_named_and_proves_no_lost_quorum() {
     let said = |rest: &str| {
         said_about(&format!(

@@ -25,6 +25,8 @@ pub(super) enum Question<'a> {
     ConfigGet(&'a str),
     CountKeysInSlot(Slot),
     Select(u32),
+    /// Only `incident` asks this.
+    Slowlog,
 }
 
 impl Question<'_> {
@@ -32,6 +34,7 @@ impl Question<'_> {
         let words: &[&str] = match self {
             Self::ClusterNodes => &["CLUSTER", "NODES"],
             Self::ClusterShards => &["CLUSTER", "SHARDS"],
+            Self::Slowlog => &["SLOWLOG", "GET", "128"],
             Self::Info => &["INFO"],
             Self::Select(database) => &["SELECT", &database.to_string()],
             Self::ConfigGet(name) => &["CONFIG", "GET", name],

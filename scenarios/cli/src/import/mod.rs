@@ -9,12 +9,14 @@ mod tls;
 
 use std::path::{Path, PathBuf};
 
+use self::access::Access;
 use redrill::InvalidDrill;
 use redrill::import::{Login, RealCluster, ZoneRule};
 use redrill::internal::{Diagnosis, Examined, decode_text, join, read_file, read_stream};
 use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
 use redrill::sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;
+use redrill_tools::incident::Logs;
 
 use super::{Exit, engines, init, output};
 use crate::exit::OrExit;
@@ -255,14 +257,47 @@ pub(crate) fn ask(
     further: &[String],
     arguments: &AccessArguments,
 ) -> Result<(String, String, RealCluster), InvalidDrill> {
+    ask_with(target, further, &access(target, arguments)?)
+}
+
+/// Also gives the reply of each node to `SLOWLOG GET` to the logs, if there are any.
+pub(crate) fn ask_beside_logs(
+    target: &Target,
+    further: &[String],
+    arguments: &AccessArguments,
+    logs: &mut Logs,
+) -> Result<RealCluster, InvalidDrill> {
+    let access = access(target, arguments)?;
+    let (_, _, cluster) = ask_with(target, further, &access)?;
+    if logs.other_text().iter().any(|file| file.log_lines > 0) {
+        let (servers, addresses): (Vec<_>, Vec<_>) = cluster.answered().into_iter().unzip();
+        for (server, words) in servers
+            .into_iter()
+            .zip(running::slowlogs(&addresses, &access))
+        {
+            logs.add_slowlog(server, &words);
+        }
+    }
+    Ok(cluster)
+}
+
+fn access(target: &Target, arguments: &AccessArguments) -> Result<Access, InvalidDrill> {
+    let access = arguments.read(target);
+    access.map_err(|why| InvalidDrill::about_server(&target.address, &why))
+}
+
+fn ask_with(
+    target: &Target,
+    further: &[String],
+    access: &Access,
+) -> Result<(String, String, RealCluster), InvalidDrill> {
     let address = &target.address;
-    let failed = |why: String| InvalidDrill::about_server(address, &why);
-    let access = arguments.read(target).map_err(failed)?;
-    let text = running::nodes(address, &access).map_err(failed)?;
+    let text =
+        running::nodes(address, access).map_err(|why| InvalidDrill::about_server(address, &why))?;
     let shown = format!("the cluster of {address}");
     let cluster =
         RealCluster::parse(&text, &shown).map_err(|error| error.explain(&shown, &text))?;
-    let nodes = &mut running::Nodes(&access);
+    let nodes = &mut running::Nodes(access);
     let cluster = cluster
         .with_given(further, nodes)
         .with_running(address, nodes);
@@ -287,7 +322,7 @@ fn read(file: &Path) -> Result<(String, String, RealCluster), InvalidDrill> {
     let is_state_file = file.extension().is_some_and(|ending| ending == "conf");
     let cluster = match is_state_file {
         true => RealCluster::parse_state_file(&text, &shown),
-        false => RealCluster::parse(&text, &shown),
+        false => RealCluster::parse(&text, &shown).map(|list| list.with_paste(&shown, &text)),
     };
     let cluster = cluster.map_err(|error| error.explain(&shown, &text))?;
     Ok((shown, text, cluster))

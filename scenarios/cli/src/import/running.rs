@@ -34,23 +34,7 @@ pub(super) struct Nodes<'a>(pub(super) &'a Access);
 
 impl RunningNodes for Nodes<'_> {
     fn answers(&mut self, addresses: &[String]) -> Vec<NodeAnswers> {
-        let access = self.0;
-        let waiting = Mutex::new(addresses.iter().enumerate());
-        let answers = Mutex::new(vec![NodeAnswers::default(); addresses.len()]);
-        let next = || locked(&waiting).next();
-        thread::scope(|scope| {
-            for _ in 0..addresses.len().min(AT_ONCE) {
-                scope.spawn(|| {
-                    while let Some((index, address)) = next() {
-                        let answer = answer(address, access);
-                        locked(&answers)[index] = answer;
-                    }
-                });
-            }
-        });
-        answers
-            .into_inner()
-            .unwrap_or_else(std::sync::PoisonError::into_inner)
+        at_once(addresses, |address| answer(address, self.0))
     }
 
     fn count_keys(&mut self, address: &str, slots: &[Slot]) -> Option<Vec<u64>> {
@@ -65,6 +49,37 @@ impl RunningNodes for Nodes<'_> {
         }
         Some(counts)
     }
+}
+
+/// The words of each reply to `SLOWLOG GET`; none if a node refuses it.
+pub(super) fn slowlogs(addresses: &[String], access: &Access) -> Vec<Vec<String>> {
+    at_once(addresses, |address| {
+        let connection = Connection::open(address, access);
+        let reply = connection.and_then(|mut connection| connection.ask(Question::Slowlog));
+        reply.unwrap_or_default()
+    })
+}
+
+fn at_once<T: Clone + Default + Send>(
+    addresses: &[String],
+    ask: impl Fn(&str) -> T + Sync,
+) -> Vec<T> {
+    let waiting = Mutex::new(addresses.iter().enumerate());
+    let answers = Mutex::new(vec![T::default(); addresses.len()]);
+    let next = || locked(&waiting).next();
+    thread::scope(|scope| {
+        for _ in 0..addresses.len().min(AT_ONCE) {
+            scope.spawn(|| {
+                while let Some((index, address)) = next() {
+                    let answer = ask(address);
+                    locked(&answers)[index] = answer;
+                }
+            });
+        }
+    });
+    answers
+        .into_inner()
+        .unwrap_or_else(std::sync::PoisonError::into_inner)
 }
 
 /// Those of the selected database.

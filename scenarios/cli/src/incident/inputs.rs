@@ -30,10 +30,10 @@ pub(super) struct Inputs {
 impl Inputs {
     pub(super) fn read(arguments: &IncidentArguments) -> Result<Self, Exit> {
         let (targets, paths) = targets_and_paths(arguments).or_exit(Exit::Usage)?;
-        let logs =
+        let mut logs =
             Logs::read(&paths, arguments.node_field.as_deref()).or_exit(Exit::InvalidDrill)?;
         let mut warnings = Vec::new();
-        let running = match first_answer(arguments, &targets) {
+        let running = match first_answer(arguments, &targets, &mut logs) {
             Ok(running) => running,
             Err(error) => {
                 let exit = Exit::from(error);
@@ -88,17 +88,17 @@ fn targets_and_paths(arguments: &IncidentArguments) -> Result<(Vec<Target>, Vec<
 fn first_answer(
     arguments: &IncidentArguments,
     targets: &[Target],
+    logs: &mut Logs,
 ) -> Result<Option<RealCluster>, InvalidDrill> {
     let mut result = Ok(None);
     for target in targets {
         let mut further: Vec<String> = targets.iter().map(|other| other.address.clone()).collect();
         further.retain(|address| *address != target.address);
-        match import::ask(target, &further, &arguments.prediction.cluster.access) {
-            Ok((_, _, cluster)) => {
+        let access = &arguments.prediction.cluster.access;
+        match import::ask_beside_logs(target, &further, access, logs) {
+            Ok(cluster) => {
                 let is_whole = cluster.has_whole_list() || cluster.has_only_lone_nodes();
-                result = Ok(Some(cluster.with_cli_options(
-                    arguments.prediction.cluster.access.for_cli(Some(target)),
-                )));
+                result = Ok(Some(cluster.with_cli_options(access.for_cli(Some(target)))));
                 if is_whole {
                     break;
                 }

@@ -7,6 +7,7 @@ use redrill::internal::Logged;
 use redrill::reports::diagnostics::{Section, WrittenFile};
 use redrill::reports::summary::DrillOutcome;
 use redrill::sim::server_lines::words::Ending;
+use redrill::sim::words::list;
 use redrill_node::NodeId;
 use redrill_tools::incident::{
     Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names, codes,
@@ -17,6 +18,8 @@ use super::{IncidentArguments, sections};
 use crate::exit::OrExit;
 use crate::{Exit, init};
 
+const SLOWLOG: &str = "slowlog";
+
 /// `drill` is that of `--against`.
 pub(super) fn diagnose(
     arguments: &IncidentArguments,
@@ -26,6 +29,8 @@ pub(super) fn diagnose(
 ) -> Result<Found, IncidentError> {
     let mut found = Found::new("These logs show no outage");
     found.used = used(arguments, &logs);
+    let slowlogs = found.used.iter().filter(|used| used.kind == SLOWLOG);
+    let slowlogs = Vec::from_iter(slowlogs.map(|used| used.source.clone()));
     let mut incidents = match Incidents::of(logs, known) {
         Err(IncidentError::Unattributed(diagnostic)) => {
             found.diagnostics.push(*diagnostic);
@@ -59,6 +64,11 @@ pub(super) fn diagnose(
     }
     found.diagnostics.clone_from(&incident.diagnostics);
     found.basis.push(incident.basis.clone());
+    if !slowlogs.is_empty() {
+        found
+            .basis
+            .push(format!("Read SLOWLOG in {}.", list(&slowlogs)));
+    }
     found.sections.push(sections::outages(
         incidents.outages(),
         chosen,
@@ -82,10 +92,13 @@ pub(super) fn diagnose(
 }
 
 fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
-    let files = logs
-        .shown_files(arguments.hide_addresses)
-        .into_iter()
-        .zip(logs.other_text());
+    let names = logs.shown_files(arguments.hide_addresses);
+    let slowlogs = logs.slowlogs().iter().map(|file| Used {
+        kind: SLOWLOG,
+        source: names[*file].clone(),
+        lines: None,
+    });
+    let files = names.iter().cloned().zip(logs.other_text());
     let logs = files
         .filter(|(_, file)| file.log_lines > 0)
         .map(|(source, file)| Used {
@@ -102,7 +115,8 @@ fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
         },
         lines: None,
     };
-    logs.chain(arguments.nodes.iter().map(|path| given("node-list", path)))
+    logs.chain(slowlogs)
+        .chain(arguments.nodes.iter().map(|path| given("node-list", path)))
         .chain(
             arguments
                 .prediction

@@ -52,6 +52,17 @@ impl Lines {
         lines.flat_map(|line| [line, "\n"]).collect()
     }
 
+    /// Prose and log lines with a node id look like damaged nodes. A few words may be the rest of one.
+    pub(crate) fn without_sentences(&self) -> String {
+        const FEWEST_WORDS: usize = 5;
+        let lines = self.0.iter().map(|(kind, line)| {
+            let is_sentence =
+                *kind != Kind::Node && line.split_whitespace().count() >= FEWEST_WORDS;
+            if is_sentence { "" } else { line.as_str() }
+        });
+        lines.flat_map(|line| [line, "\n"]).collect()
+    }
+
     pub(crate) fn has(&self, wanted: Kind) -> bool {
         self.0.iter().any(|(kind, _)| *kind == wanted)
     }

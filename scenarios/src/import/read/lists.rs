@@ -7,6 +7,7 @@ use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{NodeId, SavedNode, SavedState};
 
 use super::error::ImportError;
+use super::line_kinds::Lines;
 use super::list_doubts::Doubt;
 use super::text::Text;
 use super::{
@@ -70,7 +71,8 @@ pub(crate) fn nodes(
         return Ok(NodeList::new(state.nodes, Vec::new(), true));
     }
     // An error must not repeat a password, and a password can look like a damaged id.
-    printed_list(&words).or_else(|_| printed_list(&passwords::hidden(&words)))
+    let read = printed_list(&words).or_else(|_| printed_list(&passwords::hidden(&words)));
+    read.or_else(|error| printed_list(&Lines::of(&words).without_sentences()).or(Err(error)))
 }
 
 /// The `availability-zone` of nodes. Since Valkey 9.1, `nodes.conf` and `CLUSTER SHARDS` have it.

@@ -35,6 +35,17 @@ impl RealCluster {
         self.asked.as_deref()
     }
 
+    /// The listed address of each node that has answered, and the one at which we reached it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn answered(&self) -> Vec<(std::net::SocketAddr, String)> {
+        let each = self.nodes.iter().filter_map(|node| {
+            let listed = (node.address.ip?, node.address.port).into();
+            Some((listed, self.answered_at.get(&node.id)?.clone()))
+        });
+        each.collect()
+    }
+
     /// The number of nodes that have answered.
     #[must_use]
     pub fn answering(&self) -> usize {

@@ -261,6 +261,19 @@ impl Material {
     }
 }
 
+impl RealCluster {
+    /// Adds the settings and the replies that were pasted beside its list.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_paste(self, name: &str, text: &str) -> Self {
+        let mut material = Material::default();
+        material.add(name, text);
+        let mut cluster = material.sort(Some(self)).cluster;
+        material.files[0].add_replies(&mut cluster);
+        cluster
+    }
+}
+
 /// Prose can quote a field of a reply that was true at another time, so only lines of their own count.
 fn cluster_info(lines: &Lines) -> Option<ClusterInfo> {
     let fields = lines.only(&[Kind::Field]);

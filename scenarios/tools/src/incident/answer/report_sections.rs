@@ -189,6 +189,11 @@ impl Analysis {
                     ..other
                 }),
         );
+        // With a list, the diagnosis of the nodes has it.
+        if self.listed.is_empty() {
+            let timeout = self.settings.get("cluster-node-timeout");
+            diagnostics.extend(timeout.and_then(redrill::internal::low_node_timeout));
+        }
         diagnostics.extend(self.diagnose_warnings(&warnings.kept, episode.is_none()));
         diagnostics.extend(episode.map_or_else(
             || self.unknown_everywhere(),

@@ -1,11 +1,12 @@
 //! The result of reading, and which of its logs are those of a cluster.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use redrill_sim::server_lines::words::Said;
 
 use super::error::IncidentError;
-use super::{Input, OtherText, Role, Stream, log_names};
+use super::{Input, OtherText, Role, Stream, log_names, slowlog};
 
 /// The files after their only reading, before anything is concluded.
 #[derive(Debug)]
@@ -28,6 +29,21 @@ impl Logs {
     #[must_use]
     pub fn other_text(&self) -> &[OtherText] {
         &self.input.other_text
+    }
+
+    /// Adds the words in the reply of a running node to `SLOWLOG GET`.
+    #[doc(hidden)]
+    pub fn add_slowlog(&mut self, server: SocketAddr, words: &[String]) {
+        let words = Vec::from_iter(words.iter().map(String::as_str));
+        let commands = slowlog::in_words(Some(server), &words);
+        self.input.slow_commands.extend(commands);
+    }
+
+    /// The indexes of the files that have a reply to `SLOWLOG GET`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn slowlogs(&self) -> &[usize] {
+        &self.input.slowlogs
     }
 
     /// What results call the files, in the order of [`Self::other_text`].

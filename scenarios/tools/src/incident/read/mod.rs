@@ -15,6 +15,7 @@ mod open_files;
 mod other_text;
 mod pastes;
 pub(super) mod processes;
+pub(crate) mod slowlog;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -64,10 +65,19 @@ pub(crate) struct Line {
 pub(crate) enum Hint {
     /// Too little is left to read it.
     Cut(Topic),
+    /// The server is about to start a child process.
+    WillFork(ForkFor),
     /// The server has started a child process.
     Forks,
     /// A child process says how much memory was copied for it.
     CopyOnWrite,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum ForkFor {
+    Sync,
+    Save,
+    Rewrite,
 }
 
 impl Hint {
@@ -77,7 +87,15 @@ impl Hint {
                 .or_else(|| after(entry.text, &["Fork CoW for "]));
             return size.map(|_| Self::CopyOnWrite);
         }
-        between(after(entry.text, &["Background "])?, b" started by pid ").map(|_| Self::Forks)
+        let text = entry.text;
+        if text.starts_with(b"Starting BGSAVE for SYNC") {
+            return Some(Self::WillFork(ForkFor::Sync));
+        } else if text.starts_with(b"Starting automatic rewriting of AOF") {
+            return Some(Self::WillFork(ForkFor::Rewrite));
+        } else if text.trim_ascii_end().ends_with(b" seconds. Saving...") {
+            return Some(Self::WillFork(ForkFor::Save));
+        }
+        between(after(text, &["Background "])?, b" started by pid ").map(|_| Self::Forks)
     }
 }
 
@@ -129,6 +147,9 @@ pub(crate) struct Input {
     pub(crate) tables: Vec<(usize, Naming)>,
     /// One for each file.
     pub(crate) other_text: Vec<OtherText>,
+    pub(crate) slow_commands: Vec<slowlog::SlowCommand>,
+    /// The indexes of the files that have some.
+    pub(crate) slowlogs: Vec<usize>,
     pub(crate) known: Known,
     texts: IndexSet<Box<[u8]>, FxBuildHasher>,
     /// The number of lines that servers wrote.
@@ -162,13 +183,19 @@ impl Input {
                 let read = input.read_file(&file, node_field, &mut streams, &mut other);
                 free_bytes -= other.kept.text.len();
                 breaks.push(other.breaks);
+                let slow_commands = slowlog::in_text(&other.kept.text);
+                let is_slowlog = !slow_commands.is_empty();
+                input.slow_commands.extend(slow_commands);
+                input.slowlogs.extend(is_slowlog.then_some(index));
                 input.other_text.push(OtherText {
                     file: file.shown(),
                     is_in_folder: file.is_in_folder,
                     ..other.kept
                 });
                 match read {
-                    Ok(()) if input.count == before => input.skipped.push((index, None)),
+                    Ok(()) if input.count == before && !is_slowlog => {
+                        input.skipped.push((index, None))
+                    }
                     Ok(()) => {}
                     Err(error) if file.is_in_folder => {
                         input.skipped.push((index, Some(error.to_string())))

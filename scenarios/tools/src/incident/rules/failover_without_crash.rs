@@ -8,7 +8,11 @@
 //! - Its network, if it logged cluster state fail while it was out of contact. So it ran, and reached no majority.
 //! - Neither, if the silence was short or lines are missing.
 //!
-//! These commands decide it. The first two forget everything in a restart:
+//! redrill names a fork if the master logged its start and its end, and a command if you give the reply to `SLOWLOG GET`, or
+//! the address of a node. It must have lasted for the node-timeout, and until the master was missed. Only the name and the key
+//! of a command are shown.
+//!
+//! Otherwise these commands decide it. The first two forget everything in a restart:
 //!
 //! - `SLOWLOG GET` on the old master shows a slow command, with its time and its client.
 //! - `LATENCY LATEST` also shows forks and fsyncs, but only if `latency-monitor-threshold` was set before.
@@ -20,7 +24,7 @@
 // paused one logs nothing, and then everything at once. A slow process or a partial cut can imitate the other kind, so
 // the result is only a suspect.
 
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Refusal, Said};
 
 use super::codes;
@@ -33,7 +37,9 @@ use crate::incident::timeline::lines_about_nodes::is_mark;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{Down, Episode};
+use crate::incident::timeline::stalls::Stall;
 use crate::incident::wording::names_and_times::{at_least, length};
+use crate::incident::wording::stall_causes::stall_steps;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Silence {
@@ -233,8 +239,12 @@ impl Analysis {
         let (from, to) = match silence.suspect {
             Some(Suspect::Process) => (silence.mark, Some(silence.woke)),
             Some(Suspect::Network) => (silence.mark.or(silence.stop), Some(silence.woke)),
-            // If it had been in contact after the promotion, it would have learned of it.
-            None => (silence.mark, won.and(Some(silence.woke))),
+            // A master that is back before the promotion learns of it at once. Its FAIL mark outlasts its silence.
+            None => {
+                let is_late =
+                    |woke: &Sign| won.is_some_and(|won| woke.at_ms() - won.at_ms() > BURST_MS);
+                (silence.mark, Some(silence.woke).filter(is_late))
+            }
         };
         silence.beyond_timeout_ms = from
             .zip(to)
@@ -355,7 +365,46 @@ impl Analysis {
         (would_show_stop && is_late).then_some(Suspect::Process)
     }
 
+    /// A master that has noticed its isolation was not blocked.
+    pub(crate) fn stall_in(&self, silence: &Silence) -> Option<Stall<'_>> {
+        if silence.suspect == Some(Suspect::Network) {
+            return None;
+        }
+        self.stall_at(
+            silence.back.who,
+            silence.mark.unwrap_or(silence.woke).at_ms(),
+        )
+    }
+
     pub(crate) fn finding_of_silence(&self, silence: &Silence) -> Finding {
+        let who = silence.back.who;
+        let (mut cause, reason, signs) = match self.stall_in(silence) {
+            Some(stall) => {
+                let title = self.stall_title(&stall);
+                let mut cause = self.problem(codes::FAILOVER_WITHOUT_CRASH, [who], &title);
+                cause.next_steps = stall_steps(&stall);
+                let (reason, signs) = self.stall_evidence(&stall);
+                (cause, format!(" {reason}"), signs)
+            }
+            None => self.by_own_log(silence),
+        };
+        let mut downs = self.episodes.iter().flat_map(|episode| &episode.downs);
+        if !downs.any(|down| down.absence.who == who) {
+            cause
+                .cautions
+                .push(self.unreplicated(who, "its successor").into());
+        }
+        let sentence = format!(
+            "{} did not die: at {}, the same process found that it was replaced.{reason}",
+            self.name(who),
+            self.time(silence.back)
+        );
+        Finding::evidence(sentence, signs.into_iter().chain([silence.back]))
+            .with_cause(Depth::Trigger, cause)
+    }
+
+    /// The cause, the sentences that show it, and their line.
+    fn by_own_log(&self, silence: &Silence) -> (Diagnostic, String, Vec<Sign>) {
         let (who, timeout_ms) = (silence.back.who, self.timeout.ms());
         let long = at_least(
             silence.beyond_timeout_ms + timeout_ms.unwrap_or(0),
@@ -383,23 +432,11 @@ impl Analysis {
         if silence.is_proved {
             cause.next_steps.push(tuning_step(silence, timeout_ms));
         }
-        let mut downs = self.episodes.iter().flat_map(|episode| &episode.downs);
-        if !downs.any(|down| down.absence.who == who) {
-            cause
-                .cautions
-                .push(self.unreplicated(who, "its successor").into());
-        }
         let (reason, sign) = match script {
             Some(_) => (" It had just reported a slow script.".to_owned(), script),
             None => self.reason_for_suspect(silence),
         };
-        let sentence = format!(
-            "{} did not die: at {}, the same process found that it was replaced.{reason}",
-            self.name(who),
-            self.time(silence.back)
-        );
-        Finding::evidence(sentence, sign.into_iter().chain([silence.back]))
-            .with_cause(Depth::Trigger, cause)
+        (cause, reason, Vec::from_iter(sign))
     }
 
     fn reason_for_suspect(&self, silence: &Silence) -> (String, Option<Sign>) {

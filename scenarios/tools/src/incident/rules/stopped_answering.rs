@@ -3,6 +3,8 @@
 //! Other nodes marked a node FAIL, and the logs do not show whether it was dead, paused or cut off. Give its own log, back to
 //! its start. `uptime_in_seconds` in `INFO server` says whether it has restarted since.
 //!
+//! A slow fork or command is named as for [failover-without-crash](#failover-without-crash).
+//!
 //! If several nodes were marked at once, look for what they share, such as a host or a zone.
 
 use std::collections::BTreeSet;
@@ -18,16 +20,29 @@ use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::nodes::{Sign, Who};
 use crate::incident::timeline::outages::Down;
+use crate::incident::timeline::stalls::Stall;
 use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::names_and_times::length;
+use crate::incident::wording::stall_causes::stall_steps;
 
 /// Nodes that are marked FAIL within this time of each other, ms, have failed together.
 const TOGETHER_MS: i64 = 10_000;
 
 impl Analysis {
+    pub(crate) fn stall_of(&self, down: &Down) -> Option<Stall<'_>> {
+        self.stall_at(down.absence.who, down.absence.mark()?.at_ms())
+    }
+
     /// For a master that was down, if no other rule says why.
     pub(crate) fn stopped_answering(&self, nodes: Vec<Who>, down: &Down) -> Diagnostic {
         let absence = &down.absence;
+        if let Some(stall) = self.stall_of(down) {
+            let (sentence, signs) = self.stall_evidence(&stall);
+            let title = self.stall_title(&stall);
+            let mut cause = self.problem(codes::STOPPED_ANSWERING, [absence.who], &title);
+            cause.next_steps = stall_steps(&stall);
+            return cause.evidence([self.cited(&sentence, &signs)]);
+        }
         let cleared = absence.find(|clue| matches!(clue, Clue::Cleared(_)));
         let marked = cleared.and_then(|cleared| {
             let mark = absence.mark_of(cleared.who)?;

@@ -16,3 +16,4 @@ mod outage_lengths;
 pub(super) mod outages;
 pub(super) mod real_names;
 pub(super) mod saves_and_syncs;
+pub(crate) mod stalls;

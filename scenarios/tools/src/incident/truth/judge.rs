@@ -302,8 +302,11 @@ impl Judge<'_> {
         };
         let least_ms = world.header.node_timeout_ms + silence.beyond_timeout_ms;
         // After a cut, the others hear from it only when TCP tries again.
+        let was_cut = world.was(node, from_ms - least_ms, back_ms, |state| {
+            state.has_bad_link
+        });
         let away = world.spans(node, |state| {
-            state.is_paused || state.has_bad_link || state.is_marked
+            state.is_paused || state.has_bad_link || was_cut && state.is_marked
         });
         let is_long = away.iter().any(|(start_ms, end_ms)| {
             *start_ms <= back_ms && *end_ms >= from_ms && end_ms - start_ms + SLACK_MS >= least_ms
@@ -314,6 +317,11 @@ impl Judge<'_> {
                 !world.was(node, from_ms, back_ms, |state| state.is_dead),
             ),
             ("the suspect", world.was(node, from_ms, back_ms, has_fault)),
+            (
+                "the stall",
+                self.analysis.stall_in(silence).is_none()
+                    || world.was(node, from_ms, back_ms, |state| state.is_paused),
+            ),
             ("the length", is_long || !silence.is_proved),
         ] {
             self.check(is_true, back, |_| {
