@@ -204,7 +204,7 @@ fn outages(change: fn(&str) -> String) -> Vec<(RealCluster, &'static [&'static s
             of(&list(&[(2, ",fail"), (5, ",fail")])).with_answers(hanging.into()),
             &[
                 "r1 stopped",
-                "Copy the files of r1",
+                "Copy the files of r2 and r1",
                 "Look at the process of m2",
             ],
         ),
