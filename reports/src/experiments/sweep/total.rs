@@ -137,6 +137,11 @@ impl Sweep {
         Some(Total::of_rate(rate, 1.0, statistics.is_incomplete(measure)))
     }
 
+    /// Otherwise a year is only the outage of the drill, times a number of failures that we assume.
+    pub(crate) fn is_about_a_year(&self) -> bool {
+        self.data.has_goals() || self.data.has_weather
+    }
+
     /// Whether failovers move the masters, and the weather depends on where they are. Yearly estimates are then only for the
     /// drill's placement, so people see the intervals alone.
     pub(crate) fn has_drift(&self) -> bool {

@@ -159,6 +159,9 @@ fn charts_of(sweep: &Sweep, references: &[ReferencePoint], look: Look) -> Vec<Ch
     let mut charts: Vec<Chart> = Vec::new();
     charts.extend(year.map(|sheet| chart("year", "A year with each setting", sheet)));
     charts.push(chart("trade-off", "The trade-off curve", trade_off));
+    if !sweep.is_about_a_year() {
+        charts.reverse();
+    }
     charts.extend(pareto.map(|sheet| chart("pareto", "Pareto front", sheet)));
     for (name, shown) in HEAT_MAPS {
         let sheet = heat_map::draw(sweep, shown, look);

@@ -96,6 +96,15 @@ pub(super) fn outages(sweep: &Sweep) -> String {
     }
 }
 
+/// Lost writes come before any outage.
+pub(super) fn title(sweep: &Sweep) -> String {
+    if Found::all(sweep).iter().any(|found| found.losing_runs > 0) {
+        format!("{} {}", losses(sweep), outages(sweep))
+    } else {
+        outages(sweep)
+    }
+}
+
 pub(super) fn losses(sweep: &Sweep) -> String {
     let all = Found::all(sweep);
     let sum = |of: fn(&Found) -> u64| all.iter().map(of).sum::<u64>();

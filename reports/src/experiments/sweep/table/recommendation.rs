@@ -66,7 +66,7 @@ impl Page<'_> {
         }
         self.not_tested();
         self.record();
-        if self.is_about_a_year() {
+        if self.sweep.is_about_a_year() {
             self.yearly_costs();
         }
         self.remarks();

@@ -400,6 +400,28 @@ fn with_drifting_masters_a_yearly_rate_is_only_a_range() {
 }
 
 #[test]
+fn the_page_of_a_sweep_without_objectives_begins_with_its_losses_and_its_outages() {
+    for (lost_writes, start) in [(5, "Writes were lost in 100 of"), (0, "In a typical run")] {
+        let sweep = Sweep::new(SweepData {
+            has_weather: false,
+            ..data(
+                &[
+                    FAST,
+                    Year {
+                        lost_writes,
+                        ..SLOW
+                    },
+                ],
+                &[],
+            )
+        });
+        let title = Title::of(&sweep).words;
+        assert!(title.starts_with(start), "{title}");
+        assert_eq!(charts(&sweep, &[], Theme::LIGHT)[0].name, "trade-off");
+    }
+}
+
+#[test]
 fn only_a_lower_timeout_comes_with_the_busy_threshold() {
     let words = ["Keep busy-reply-threshold well below"];
     assert_says(lenient(&[FAST, SLOW]), &words, &[]);

@@ -53,7 +53,7 @@ impl Title {
     fn of_advice(sweep: &Sweep) -> Self {
         let advice = &sweep.advice;
         if !sweep.data.has_goals() {
-            Self::new("MEASURED", found::outages(sweep))
+            Self::new("MEASURED", found::title(sweep))
         } else if advice.best() == Some(Judgement::Missed) {
             Self::new(
                 "MISSED",

@@ -107,13 +107,8 @@ impl Page<'_> {
         }
     }
 
-    /// Otherwise a year is only the outage of the drill, times a number of failures that we assume.
-    pub(super) fn is_about_a_year(&self) -> bool {
-        self.sweep.data.has_goals() || self.sweep.data.has_weather
-    }
-
     pub(super) fn year_in_details(&mut self) {
-        if !self.is_about_a_year() {
+        if !self.sweep.is_about_a_year() {
             self.details("A year", "");
             self.yearly_costs();
         }
