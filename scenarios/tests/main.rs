@@ -27,6 +27,7 @@ mod other_clusters;
 mod outages;
 mod programs;
 mod released;
+mod remedy_costs;
 mod replay;
 mod scripts;
 mod searches;
