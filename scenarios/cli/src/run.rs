@@ -270,7 +270,9 @@ impl RunCollector<'_> {
     fn find_remedies(&self, drill: &Drill, summary: &Summary, stop: &AtomicBool) {
         let spinner = ProgressBar::new_spinner().with_message("trying changes");
         spinner.enable_steady_tick(Duration::from_millis(200));
-        let found = drill.what_helps_with(&summary.runs, stop);
+        let found = drill.what_helps_with(&summary.runs, stop, &|stage| {
+            spinner.set_message(stage.to_owned())
+        });
         spinner.finish_and_clear();
         // The verdict is known, and decides the exit code.
         match found {

@@ -12,13 +12,18 @@ pub(super) fn work(lab: &Lab) {
         let variant = lab.wait_for(next);
         let runs: Vec<_> = variant.runs.into_values().collect();
         let drill = Arc::unwrap_or_clone(variant.drill).jobs(1);
-        let found = panics::catch(|| drill.what_helps_with(&runs, &variant.is_replaced))
+        let update = |change: &dyn Fn(&mut Variant)| {
+            lab.change(|state| {
+                if !variant.is_replaced.load(Ordering::Relaxed) {
+                    change(&mut state.current);
+                }
+            });
+        };
+        let progress =
+            |stage: &str| update(&|current| current.search_stage = Some(stage.to_owned()));
+        let found = panics::catch(|| drill.what_helps_with(&runs, &variant.is_replaced, &progress))
             .and_then(|found| found.map_err(|why| why.to_string()));
-        lab.change(|state| {
-            if !variant.is_replaced.load(Ordering::Relaxed) {
-                state.current.remedies = Some(found);
-            }
-        });
+        update(&|current| current.remedies = Some(found.clone()));
     }
 }
 

@@ -59,7 +59,9 @@ pub(super) struct Variant {
     /// Why it cannot run.
     pub(super) failure: Option<String>,
     pub(super) remedies: Option<Result<Remedies, String>>,
-    /// Stops the search for them.
+    /// What the search for them does.
+    pub(super) search_stage: Option<String>,
+    /// Stops that search.
     pub(super) is_replaced: Arc<AtomicBool>,
 }
 
@@ -88,6 +90,7 @@ impl Variant {
             runs: BTreeMap::new(),
             failure: None,
             remedies: None,
+            search_stage: None,
             is_replaced: Arc::default(),
         }
     }

@@ -77,6 +77,7 @@ fn drill(state: &State) -> Value {
         "backup": state.backup_words(),
         "debrief": state.game.as_ref().and_then(|game| game.debrief.as_ref()),
         "remedies": found.and_then(|found| found.as_ref().ok()).map(remedies),
+        "searchStage": state.current.search_stage,
         "remediesFailure": found.and_then(|found| found.as_ref().err()).or(state.current.failure.as_ref()),
         "text": text,
         "mistakes": mistakes(state),

@@ -11,12 +11,14 @@ mod proposals;
 mod runner;
 mod variant;
 
+use std::io::Write;
 use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 
 use indexmap::IndexSet;
 use redrill_reports::remedies::{Harm, Remedies, Remedy};
 use redrill_reports::summary::RunSummary;
+use redrill_reports::text::counted;
 use redrill_reports::tuning::pause_cost;
 use redrill_sim::RunError;
 use tiny_sort::stable::sort_by;
@@ -39,7 +41,7 @@ const CLEARLY_BETTER: f64 = 0.5;
 
 impl Drill {
     /// Tries single changes, as `redrill run --what-helps` does: settings, `WAIT`, client timeouts, more replicas, the placement and
-    /// the engine. Scripts and programs run each time, which is about a hundred times.
+    /// the engine. Scripts and programs run each time, which is about a hundred times. So it prints each stage to stderr.
     ///
     /// ```no_run
     /// let found = redrill::Drill::from_library("minority-partition")?.what_helps()?;
@@ -55,7 +57,9 @@ impl Drill {
             return Err(RunError::Threads(why.to_owned()).into());
         }
         let outcome = self.clone().without_repairs().simulate(&|_| ())?;
-        match self.what_helps_with(&outcome.summary.runs, &AtomicBool::new(false)) {
+        // `cargo test` would keep an `eprintln!` until the test is over.
+        let progress = |stage: &str| drop(writeln!(std::io::stderr(), "what_helps(): {stage}"));
+        match self.what_helps_with(&outcome.summary.runs, &AtomicBool::new(false), &progress) {
             Ok(found) => Ok(found),
             Err(NoAnswer::Run(error)) => Err(error.into()),
             Err(why @ (NoAnswer::Interrupted | NoAnswer::Costs(_))) => {
@@ -64,7 +68,7 @@ impl Drill {
         }
     }
 
-    /// [`Self::what_helps`] for a caller that has run its seeds.
+    /// [`Self::what_helps`] for a caller that has run its seeds. `progress` gets the words for each stage.
     ///
     /// # Errors
     /// Why there is no answer.
@@ -73,6 +77,7 @@ impl Drill {
         &self,
         runs: &[RunSummary],
         stop: &AtomicBool,
+        progress: &dyn Fn(&str),
     ) -> Result<Remedies, NoAnswer> {
         let mut found = Remedies::default();
         let worst = worst_seeds(runs);
@@ -83,12 +88,17 @@ impl Drill {
         let mut search = Search {
             drill: self,
             runner: Runner { jobs, stop },
+            progress,
             before: Runs::default(),
             variants: Vec::new(),
         };
         search.run(&worst)?;
         search.propose()?;
         found.tried = search.titles();
+        progress(&format!(
+            "trying {}",
+            counted(found.tried.len() as u64, "change")
+        ));
         search.run(&worst)?;
         if !search.variants.is_empty() {
             let last = runs.iter().map(|run| run.seed).fold(0, u64::max);
@@ -120,6 +130,7 @@ fn worst_seeds(runs: &[RunSummary]) -> Vec<u64> {
 struct Search<'a> {
     drill: &'a Drill,
     runner: Runner<'a>,
+    progress: &'a dyn Fn(&str),
     before: Runs,
     /// Those that may still help.
     variants: Vec<Variant>,
@@ -185,6 +196,8 @@ impl Search<'_> {
         let mut seeds = first..first;
         for count in FRESH_SEEDS {
             seeds.end = first + count;
+            let left = counted(self.variants.len() as u64, "change");
+            (self.progress)(&format!("confirming {left} on {count} fresh seeds"));
             self.run(&seeds.clone().collect::<Vec<_>>())?;
             let is_certain =
                 |variant: &Variant| !variant.certain_reductions(&self.before).is_empty();
@@ -228,6 +241,10 @@ impl Search<'_> {
             if advised.len() == MOST_SHOWN {
                 break;
             }
+            (self.progress)(&format!(
+                "trying {} with other faults",
+                variant.proposal.title
+            ));
             let finding = neighbours.judge(variant, &self.before)?;
             match finding.objection {
                 Some(objection) => found
@@ -254,6 +271,7 @@ impl Search<'_> {
         finding: &Finding,
         prices: &Prices<'_>,
     ) -> Result<Remedy, NoAnswer> {
+        (self.progress)(&format!("measuring the cost of {}", variant.proposal.title));
         let mut remedy = Remedy::default();
         remedy.title.clone_from(&variant.proposal.title);
         remedy.how = variant.proposal.how.to_owned();

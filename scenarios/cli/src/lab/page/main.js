@@ -86,7 +86,8 @@ class LabPage {
     showSeeds(drill, this.#setup);
     showHtml("headline", drill.current.top ?? this.#picture?.headline ?? "");
     showHtml("remedies", drill.remedies ?? "");
-    find("searching", HTMLElement).textContent = drill.remedies ? "" : (drill.remediesFailure ?? "Trying changes…");
+    const searching = `Searching: ${drill.searchStage ?? "running the seeds"}…`;
+    find("searching", HTMLElement).textContent = drill.remedies ? "" : (drill.remediesFailure ?? searching);
     find("about", HTMLElement).hidden = !drill.question;
     for (const id of /** @type {const} */ (["question", "comment"])) find(id, HTMLElement).textContent = drill[id];
     const progress = find("progress", HTMLProgressElement);

@@ -43,6 +43,7 @@ interface DrillState {
   /** These two are HTML. */
   debrief: string | null;
   remedies: string | null;
+  searchStage: string | null;
   remediesFailure: string | null;
   text: string;
   mistakes: Mistake[];
