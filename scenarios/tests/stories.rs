@@ -546,6 +546,15 @@ fn a_remedy_fits_the_cluster_and_all_that_went_wrong() {
 }
 
 #[test]
+fn the_verdict_has_each_missed_limit_of_a_line() {
+    let limits = "expect = { write-gap = 'max < 1s', lost-acked-writes = 'max == 0' }";
+    let text = told(&drill(&format!("{limits}\n{SPLIT}")));
+    for limit in ["write-gap max < 1s: it", "lost-acked-writes max == 0: it"] {
+        assert!(text.contains(limit), "{text}");
+    }
+}
+
+#[test]
 fn the_verdict_of_several_runs_holds_for_each_of_them() {
     let keys = "expect.failovers = 'max < 1'\nstep = [{ at = '1s', stall = 'm1', for = '4300ms' }, { at = '8s', stall = 'm2', for = '4600ms' }]";
     let outcome = drill(keys).seeds(0..8).simulate(&|_| ()).unwrap();

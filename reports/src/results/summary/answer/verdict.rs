@@ -32,7 +32,8 @@ impl Assessment<'_> {
             issues.retain(|issue| !matches!(issue, Issue::NotJudged(_)));
         }
         sort_by_key(&mut issues, |issue| issue.key());
-        issues.dedup_by_key(|issue| issue.key());
+        // Several limits can share a line.
+        issues.dedup_by(|next, last| next.key() == last.key() && !matches!(next, Issue::Limit(_)));
         let mut all: Vec<Said> = Vec::new();
         for said in issues
             .into_iter()
