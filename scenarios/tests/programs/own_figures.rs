@@ -231,3 +231,23 @@ fn a_lock_that_is_refused_for_long_is_told_only_if_that_is_new() {
         assert_eq!(text.contains(told), is_told, "{text}");
     }
 }
+
+#[test]
+fn a_worker_that_waits_for_the_old_master_is_told_although_another_one_goes_on() {
+    for (patience_s, is_told) in [(99, true), (5, false)] {
+        let text = "duration = '16s'\nconfig.cluster-node-timeout = 1000\nworkload.clients = []
+            step = [{ at = '1s', stall = 'm1', for = '15s' }]";
+        let workers = move |cluster: Cluster| async move {
+            let pinger = async {
+                let mut stream = cluster.connect(cluster.addresses()[0]).await.unwrap();
+                pause(1500).await;
+                stream.write_all(b"PING\r\n").await.unwrap();
+                let _ = timeout(Duration::from_secs(patience_s), stream.read(&mut [0; 9])).await;
+            };
+            tokio::join!(pinger, shop(cluster.clone(), Then::FindsReplica));
+        };
+        let drill = Drill::parse(text).unwrap().client("shop", workers);
+        let text = self::text(&drill.simulate(&|_| ()).unwrap().summary);
+        assert_eq!(text.contains("a part of shop was stuck"), is_told, "{text}");
+    }
+}

@@ -21,18 +21,28 @@ pub enum Reader {
 }
 
 /// `errors` are the frequent ones.
-pub(crate) fn failed_commands(failed: u64, total: u64, errors: &[(ClientError, u64)]) -> Said {
+pub(crate) fn failed_commands(
+    [failed, total]: [u64; 2],
+    errors: &[(ClientError, u64)],
+    has_programs: bool,
+) -> Said {
+    // A library also connects to nodes that no command needs.
+    let what = if has_programs {
+        "commands and connects"
+    } else {
+        "commands"
+    };
     let [some, total] = [failed, total].map(grouped);
     match errors {
-        [] => say!("{some} of {total} commands failed."),
+        [] => say!("{some} of {total} {what} failed."),
         [(error, count)] if *count == failed => say!(
-            "{some} of {total} commands failed, all with {}.",
+            "{some} of {total} {what} failed, all with {}.",
             error_name(*error)
         ),
         _ => {
             let names: Vec<&str> = errors.iter().map(|(error, _)| error_name(*error)).collect();
             say!(
-                "{some} of {total} commands failed, mostly with {}.",
+                "{some} of {total} {what} failed, mostly with {}.",
                 names.join(" or ")
             )
         }

@@ -1,14 +1,51 @@
-//! A lock that a fault has left behind stops a program, although each of its commands is served.
+//! Waits of a program that no gap shows: for a lock that a fault has left behind, and of one worker among several.
 
-use redrill_sim::judge::programs::exceeds;
-use redrill_sim::log::attempt::End;
+use redrill_sim::judge::programs::{Fate, exceeds};
+use redrill_sim::log::attempt::{End, Purpose};
 use rustc_hash::FxHashMap;
 
 use super::Program;
 use crate::history::{History, NOTABLE_US, Span};
 use crate::text::rough_time;
 
+/// For so long, the other commands must have worked while one still waited.
+const STUCK_US: u64 = 10_000_000;
+
 impl Program<'_> {
+    /// A command that still waits for a replaced master, while others succeed with its successor. A pool pings before it
+    /// hands out a connection.
+    pub(super) fn partly_stuck(&self, history: &History<'_>) -> Option<String> {
+        let end_us = self.times.load_end_us();
+        let waited =
+            |fate: &Fate<'_>| Span::new(fate.sent_us, fate.attempt.ended_us.unwrap_or(end_us));
+        let stuck = history.failovers.iter().filter_map(|failover| {
+            let promotion = &failover.promotion;
+            let back = self.fates.iter().find(|fate| {
+                let attempt = fate.attempt;
+                attempt.purpose == Purpose::Work
+                    && attempt.end == End::Succeeded
+                    && attempt.node == Some(promotion.node)
+                    && fate.sent_us >= promotion.at_us
+            })?;
+            self.fates.iter().find(|fate| {
+                let attempt = fate.attempt;
+                (attempt.purpose == Purpose::Work || &*attempt.command == "PING")
+                    && !attempt.may_block
+                    && attempt.node == promotion.master
+                    && fate.sent_us < back.sent_us
+                    && waited(fate).to_us >= back.sent_us + STUCK_US
+            })
+        });
+        let longest = stuck.max_by_key(|fate| waited(fate).length_us())?;
+        Some(format!(
+            "Not checked: whether a part of {} was stuck. Its `{}` waited {} for the old master {}, while other commands worked.",
+            self.info.name,
+            longest.attempt.words(),
+            rough_time(waited(longest).length_us() as f64 / 1000.0),
+            history.model.name(longest.attempt.node?)
+        ))
+    }
+
     /// If it was refused a key for longer than ever before the first fault.
     pub(super) fn locked_out(&self, history: &History<'_>) -> Option<String> {
         let fault_us = history.first_fault_us()?;

@@ -1,7 +1,7 @@
 //! How each program of the user has done.
 
 mod exposure;
-mod locks;
+mod hidden_waits;
 mod problem;
 mod repeated;
 mod verdict;
@@ -255,6 +255,7 @@ impl Program<'_> {
             self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
         let mut unchecked_commands = self.unchecked_commands();
         unchecked_commands.extend(self.locked_out(history));
+        unchecked_commands.extend(self.partly_stuck(history));
         if self.info.must_work && problems.is_empty() && !around.has_error {
             unchecked_commands.extend(self.without_work());
         }

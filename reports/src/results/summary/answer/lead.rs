@@ -134,7 +134,11 @@ impl<'a> Assessment<'a> {
             let has_standstill = self.shown_runs().any(Shown::has_standstill);
             all.extend((!has_standstill).then(|| lead::no_failed_command(total)));
         } else if self.runs.len() > 1 {
-            all.push(rows::failed_commands(failed, total, &[]));
+            all.push(rows::failed_commands(
+                [failed, total],
+                &[],
+                !run.facts.programs.is_empty(),
+            ));
         } else if is_about_clients(run) {
             all.extend(stranded(run).flat_map(|aside| aside.said(&run.facts.names)));
         } else {

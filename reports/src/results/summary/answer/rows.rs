@@ -100,7 +100,12 @@ impl Shown<'_> {
         let mut lists = (1..=MOST).filter_map(|count| self.facts.errors.get(..count));
         let frequent = lists
             .find(|errors| 3 * errors.iter().map(|(_, count)| count).sum::<u64>() >= 2 * failed);
-        rows::failed_commands(failed, operations.total, frequent.unwrap_or_default())
+        let has_programs = !self.facts.programs.is_empty();
+        rows::failed_commands(
+            [failed, operations.total],
+            frequent.unwrap_or_default(),
+            has_programs,
+        )
     }
 }
 
