@@ -99,7 +99,7 @@ fn a_backlog_is_blamed_only_if_it_has_caused_the_sync() {
         ([&[lack], &fork[..]].concat(), true),
         (fork.to_vec(), false),
     ] {
-        let text = explained(&own, "", &[]);
+        let text = explained(&own, &slowlog(WOKE_S, 7001, "psync ? -1"), &[]);
         assert!(text.contains("suspect: a fork for a full sync"), "{text}");
         assert_eq!(
             text.contains("Raise repl-backlog-size"),

@@ -62,8 +62,9 @@ impl Analysis {
             took_ms: command.took_ms,
             cause: StallCause::Command(command),
         });
-        let all = forks.map(|(_, fork)| fork).chain(commands);
-        all.max_by_key(|stall| stall.took_ms)
+        // SLOWLOG has a fork too, as the command that began it.
+        let longest_fork = forks.map(|(_, fork)| fork).max_by_key(|fork| fork.took_ms);
+        longest_fork.or_else(|| commands.max_by_key(|command| command.took_ms))
     }
 
     /// Each with its end. Nothing but the fork lies between its announcement and the pid of its child.
