@@ -65,8 +65,9 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
     if obstacle.is_some() || !allows_failovers(&checked.scenario) {
         return;
     }
-    // A manual failover does not wait for any timeout.
-    if checked.scenario.actions().any(asks_for_failover) || hands_over(&checked.scenario) {
+    // A manual failover does not wait for any timeout, and the exam has one.
+    let scenario = &checked.scenario;
+    if scenario.actions().any(asks_for_failover) || hands_over(scenario) || scenario.has_exam {
         return;
     }
     let node_timeout_ms = checked.scenario.config.cluster_node_timeout_ms as f64;

@@ -297,11 +297,9 @@ impl Claim<'_> {
             |fact| matches!(fact, Fact::ElectionStarted { master, .. } if other.log.state(at_ms).masters(shard).any(|own| other.trace.header.nodes[usize::from(own)].id == *master)),
         );
         Some(match self.cause {
-            // Without a quorum, a replica that has cleared its FAIL mark gets no new one.
-            Because::ElectionRetry if !has_asked && again.because.contains(&Because::NoQuorum) => {
-                Finding::Replaced
+            Because::TooEarly | Because::ElectionRetry if has_asked || again.because.is_empty() => {
+                confirmed_if(has_asked)
             }
-            Because::TooEarly | Because::ElectionRetry => confirmed_if(has_asked),
             // A later `scale-down` does the work of one that we have dropped.
             Because::ReplicaAbsent
                 if self

@@ -9,7 +9,7 @@ use crate::failovers::follows_healing;
 use crate::result::{Measured, Outage, list, number, text};
 use crate::run::Run;
 use crate::sentences;
-use crate::span::{at_most, greatest, same};
+use crate::span::{NOTABLE_MS, at_most, greatest, same};
 
 /// From the best to the worst.
 const OUTCOMES: [&str; 4] = [
@@ -167,6 +167,23 @@ fn check_gap_statistics(run: &Run, measure: &str, is_write: bool) {
     }
 }
 
+/// In any shard. It is infinite unless a success comes shortly before the end of the drill.
+fn longest_without_success(run: &Run, is_write: bool) -> f64 {
+    let end_ms = run.log.drill().to;
+    let of_shard = |shard: &u16| {
+        let operations = run.log.operations_of(*shard, is_write);
+        let successes =
+            operations.filter(|operation| operation.is_ok() && operation.span.to <= end_ms);
+        let mut times = Vec::from_iter(successes.map(|success| success.span.to));
+        if times.last().is_none_or(|last| end_ms - last > NOTABLE_MS) {
+            return f64::INFINITY;
+        }
+        times.insert(0, 0.0);
+        greatest(times.windows(2).map(|pair| pair[1] - pair[0]))
+    };
+    greatest(run.log.shards.iter().map(of_shard))
+}
+
 fn check_limit(run: &Run, limit: &Value) {
     let measure = text(&limit["measure"]);
     let words: Vec<&str> = text(&limit["text"]).split(' ').collect();
@@ -189,7 +206,10 @@ fn check_limit(run: &Run, limit: &Value) {
         Ordering::Equal => comparison.contains('='),
         Ordering::Greater => comparison.contains('>'),
     };
+    let is_gap = ["write-gap", "read-gap"].contains(&measure);
+    let is_bounded = is_gap && holds(longest_without_success(run, measure == "write-gap"));
     let expected: &[&str] = match value.map(holds) {
+        Some(true) if is_open && is_bounded => &["not-enough-data", "met"],
         Some(now) if is_open && now != holds(f64::INFINITY) => match statistic {
             "max" | "mean" | "count" => &["not-enough-data"],
             // The exact values beside it can still decide.
