@@ -349,13 +349,15 @@ impl<'a> Layout<'a> {
                 keys.push((Key::Line(line.line_style), line.name.clone()));
             }
         } else if let Some(times) = panels.first().filter(|it| !it.is_rate) {
-            for line in times.lines.iter().rev() {
+            for line in times.lines.iter().rev().filter(|line| !line.is_range) {
                 let name = line.legend.as_ref().unwrap_or(&line.name);
                 keys.push((Key::Line(line.line_style), name.clone()));
             }
         }
-        let mut points = panels.iter().flat_map(Panel::points);
-        if points.any(|it| it.estimate.is_some() && it.high.is_none()) {
+        let lines = panels.iter().flat_map(|panel| &panel.lines);
+        let marked = lines.filter(|line| !line.is_range);
+        let mut points = marked.flat_map(|line| line.points.iter().flatten());
+        if points.any(|point| point.estimate.is_some() && point.high.is_none()) {
             let key = Key::Mark(Shape::Disc, self.theme.soft_ink, true);
             keys.push((key, "hollow: no upper bound".to_owned()));
         }
