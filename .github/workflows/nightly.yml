@@ -13,7 +13,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, audit, audit-real, evidence, evidence-real, plans, plans-real, repairs, repair-states, repairs-real, agreement, agreement-real, incidents, scripts, scripts-real, services, release]
+        part: [tests, audit, audit-real, evidence, evidence-real, plans, plans-real, repairs, repair-states, repairs-real, agreement, agreement-real, incidents, remedies, scripts, scripts-real, services, release]
     env:
       RUSTUP_TOOLCHAIN: 1.95.0
     steps:
