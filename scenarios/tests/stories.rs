@@ -402,6 +402,16 @@ fn no_remedy_and_no_harm_are_two_answers() {
 }
 
 #[test]
+fn a_cluster_that_does_not_form_is_not_called_harmless() {
+    let never_syncs = drill("config.repl-ping-replica-period = 1\nconfig.repl-timeout = 3");
+    let error = never_syncs.what_helps().unwrap_err().to_string();
+    assert!(
+        error.contains("no run of the drill could be measured"),
+        "{error}"
+    );
+}
+
+#[test]
 fn refusing_all_writes_is_no_remedy_for_losing_them() {
     let found = drill("cluster.replicas-per-master = 0\nstep = [{ at = '5s', crash = 'm1', restart-after = '1s' }]").what_helps().unwrap();
     assert_eq!(titles(&found)[0], "appendonly yes", "{found}");

@@ -62,7 +62,7 @@ impl Drill {
         match self.what_helps_with(&outcome.summary.runs, &AtomicBool::new(false), &progress) {
             Ok(found) => Ok(found),
             Err(NoAnswer::Run(error)) => Err(error.into()),
-            Err(why @ (NoAnswer::Interrupted | NoAnswer::Costs(_))) => {
+            Err(why @ (NoAnswer::Interrupted | NoAnswer::NotMeasured | NoAnswer::Costs(_))) => {
                 Err(RunError::Threads(why.to_string()).into())
             }
         }
@@ -79,6 +79,9 @@ impl Drill {
         stop: &AtomicBool,
         progress: &dyn Fn(&str),
     ) -> Result<Remedies, NoAnswer> {
+        if runs.iter().all(|run| run.measures.is_none()) {
+            return Err(NoAnswer::NotMeasured);
+        }
         let mut found = Remedies::default();
         let worst = worst_seeds(runs);
         if worst.is_empty() {

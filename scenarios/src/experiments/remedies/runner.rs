@@ -15,6 +15,8 @@ use crate::builder::Drill;
 pub enum NoAnswer {
     #[error("interrupted before it was known what helps")]
     Interrupted,
+    #[error("no run of the drill could be measured")]
+    NotMeasured,
     #[error(transparent)]
     Run(#[from] RunError),
     /// The cluster does not fit the drills that find the costs of a change.
