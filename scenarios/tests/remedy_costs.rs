@@ -31,11 +31,11 @@ fn draw(seed: u64, factor: f64) -> String {
         "crash = 'm1', restart-after",
         "crash = 'm1', how = 'power-off', restart-after",
         "crash = 'm1', how = 'shutdown', restart-after",
-        "crash = ['m1', 'r1'], how = 'power-off', restart-after",
+        "crash = ['m1', 'replica-of:m1'], how = 'power-off', restart-after",
         "stall = 'm1', for",
         "cut = 'm1', for",
         "partition = [['m1', 'c1'], 'rest'], for",
-        "partition = ['m1', 'r1'], for",
+        "partition = ['m1', 'replica-of:m1'], for",
         "fill-disk = 'm1', for",
     ];
     let settings = [
