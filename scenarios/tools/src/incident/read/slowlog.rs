@@ -15,7 +15,7 @@ const LONGEST_KEY: usize = 60;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct SlowCommand {
-    /// `None` if no prompt names it.
+    /// `None` if no prompt has its IP address.
     pub(crate) server: Option<SocketAddr>,
     /// The Unix time of its end.
     pub(crate) ended_s: i64,
@@ -33,7 +33,7 @@ pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
         let line = line.trim_start_matches(['>', ' ', '\t']).trim_end();
         if let Some(address) = prompt(line) {
             all.extend(in_words(server, &words));
-            (server, words) = (Some(address), Vec::new());
+            (server, words) = (address.parse().ok(), Vec::new());
         } else if !line.is_empty() {
             words.push(bare(line));
         }
@@ -42,39 +42,48 @@ pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     all
 }
 
-/// Each entry begins with its number, its time and its length.
-pub(super) fn in_words(server: Option<SocketAddr>, words: &[&str]) -> Vec<SlowCommand> {
-    let head = |index: usize| {
-        let [id, time, length] = words.get(index..index + 3)? else {
-            return None;
+/// Values can look like the start of an entry, so we seek the next one only behind the client.
+pub(super) fn in_words(server: Option<SocketAddr>, mut words: &[&str]) -> Vec<SlowCommand> {
+    let mut all = Vec::new();
+    while let [id, time, length, rest @ ..] = words {
+        let Some((ended_s, took_us)) = head([id, time, length]) else {
+            words = &words[1..];
+            continue;
         };
-        id.parse::<u64>().ok()?;
-        let ended_s = time.parse().ok().filter(|time| TIMES_S.contains(time))?;
-        Some((index, ended_s, length.parse::<u32>().ok()?))
-    };
-    let heads = Vec::from_iter((0..words.len()).filter_map(head));
-    let ends = heads.iter().skip(1).map(|(index, ..)| *index);
-    let entries = heads.iter().zip(ends.chain([words.len()]));
-    let commands = entries.filter_map(|(&(index, ended_s, took_us), end)| {
-        let rest = words.get(index + 3..end.min(index + 3 + MOST_WORDS))?;
-        let client = rest
-            .iter()
-            .rposition(|word| word.parse::<SocketAddr>().is_ok());
-        let command = &rest[..client.unwrap_or(rest.len())];
-        Some(SlowCommand {
-            server,
-            ended_s,
-            took_ms: i64::from(took_us) / 1000,
-            name: name(command.first()?)?,
-            key: key(command),
-        })
-    });
-    commands.collect()
+        let own = &rest[..rest.len().min(MOST_WORDS)];
+        let client = own.iter().position(|word| is_client(word));
+        let command = &own[..client.unwrap_or(own.len())];
+        if let Some(name) = command.first().and_then(|word| name(word)) {
+            all.push(SlowCommand {
+                server,
+                ended_s,
+                took_ms: i64::from(took_us) / 1000,
+                name,
+                key: key(command),
+            });
+        }
+        words = &rest[command.len()..];
+    }
+    all
 }
 
-/// `192.0.2.1:6379> SLOWLOG GET`
-fn prompt(line: &str) -> Option<SocketAddr> {
-    line.split_once('>')?.0.parse().ok()
+/// An entry begins with its number, its time and its length.
+fn head([id, time, length]: [&str; 3]) -> Option<(i64, u32)> {
+    id.parse::<u64>().ok()?;
+    let ended_s = time.parse().ok().filter(|time| TIMES_S.contains(time))?;
+    Some((ended_s, length.parse().ok()?))
+}
+
+fn is_client(word: &str) -> bool {
+    let is_unix_socket = word.starts_with('/') && word.ends_with(":0");
+    is_unix_socket || word.parse::<SocketAddr>().is_ok()
+}
+
+/// The server of `redis-0:6379> SLOWLOG GET`.
+fn prompt(line: &str) -> Option<&str> {
+    let (server, _) = line.split_once('>')?;
+    let (host, port) = server.rsplit_once(':')?;
+    (!host.contains(' ') && port.parse::<u16>().is_ok()).then_some(server)
 }
 
 /// Without the numbers of the lists that it begins, its type and its quotes.
@@ -133,6 +142,19 @@ mod tests {
             read(file),
             [r#"None 2000 GET Some("b")"#, "None 12 AUTH None"]
         );
+    }
+
+    #[test]
+    fn values_that_look_like_an_entry_are_none() {
+        let file =
+            "7\n1798954979\n2000000\nevalsha\nabc\n0\n1798954979\n30000000\nsecret\n192.0.2.9:5";
+        assert_eq!(read(file), ["None 2000 EVALSHA None"]);
+    }
+
+    #[test]
+    fn a_reply_after_a_host_name_is_not_that_of_the_address_before() {
+        let text = "192.0.2.1:7000> PING\nPONG\nredis-2:7001> SLOWLOG GET\n7\n1798954979\n2000000\nsave\n192.0.2.9:5";
+        assert_eq!(read(text), ["None 2000 SAVE None"]);
     }
 
     #[test]
