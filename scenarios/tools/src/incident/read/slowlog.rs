@@ -34,7 +34,7 @@ pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
         if let Some(address) = prompt(line) {
             all.extend(in_words(server, &words));
             (server, words) = (address.parse().ok(), Vec::new());
-        } else if !line.is_empty() {
+        } else if !line.is_empty() || ends_with_name(&words) {
             words.push(bare(line));
         }
     }
@@ -72,6 +72,11 @@ fn head([id, time, length]: [&str; 3]) -> Option<(i64, u32)> {
     id.parse::<u64>().ok()?;
     let ended_s = time.parse().ok().filter(|time| TIMES_S.contains(time))?;
     Some((ended_s, length.parse().ok()?))
+}
+
+/// An empty line is then an empty key. Without it, the value would be taken for the key.
+fn ends_with_name(words: &[&str]) -> bool {
+    matches!(words, [.., id, time, length, _] if head([id, time, length]).is_some())
 }
 
 fn is_client(word: &str) -> bool {
@@ -149,6 +154,12 @@ mod tests {
         let file =
             "7\n1798954979\n2000000\nevalsha\nabc\n0\n1798954979\n30000000\nsecret\n192.0.2.9:5";
         assert_eq!(read(file), ["None 2000 EVALSHA None"]);
+    }
+
+    #[test]
+    fn the_value_of_an_empty_key_is_not_its_key() {
+        let file = "7\n1798954979\n2000000\nset\n\nsecret\nEX\n10\n192.0.2.9:5";
+        assert_eq!(read(file), [r#"None 2000 SET Some("")"#]);
     }
 
     #[test]
