@@ -4,12 +4,9 @@ use redrill_sim::judge::programs::{Fate, exceeds};
 use redrill_sim::log::attempt::{End, Purpose};
 use rustc_hash::FxHashMap;
 
-use super::Program;
+use super::{Program, STUCK_US};
 use crate::history::{History, NOTABLE_US, Span};
 use crate::text::rough_time;
-
-/// For so long, the other commands must have worked while one still waited.
-const STUCK_US: u64 = 10_000_000;
 
 impl Program<'_> {
     /// A command that still waits for a replaced master, while others succeed with its successor. A pool pings before it

@@ -24,6 +24,9 @@ use super::{RunTimes, count, ms};
 use crate::history::{History, Part};
 use crate::text::{counted, grouped, rough_time};
 
+/// A program that is this late is stuck, µs. A library that sleeps between its retries is late by less.
+pub(crate) const STUCK_US: u64 = 10_000_000;
+
 /// The result of one program. After their first line, its messages have what it printed last.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -4,11 +4,8 @@ use indexmap::IndexMap;
 
 use super::{Assessment, Shown};
 use crate::results::facts::{Late, Standstill};
-use crate::results::measures::programs::Exposure;
+use crate::results::measures::programs::{Exposure, STUCK_US};
 use crate::results::words::{Said, paragraph, programs};
-
-/// A library that sleeps between its retries is late by less, µs.
-const STUCK_US: u64 = 10_000_000;
 
 impl<'a> Assessment<'a> {
     /// One sentence for each program that no fault of any run has hit.
