@@ -74,7 +74,8 @@ impl History<'_> {
         failover.is_false = failure.is_none();
         let short = || absences.rfind(|absence| absence.span.from_us <= failed_us);
         if let Some(absence) = failure.or_else(short) {
-            // Valkey also elects a replica for a master without slots. Nobody has waited for that since the failure.
+            // Valkey also elects a replica of a master that has lost its slots to a successor.
+            // No client waits for this election, so its time does not count from the master's failure.
             if failover.promotion.slots.is_empty() && self.was_replaced(absence, won_us) {
                 return;
             }

@@ -156,7 +156,7 @@ impl Analysis {
             .filter(|_| {
                 absence.first().who != absence.who || node.first_ms() < absence.first().at_ms()
             });
-        if absence.find(|it| it == Clue::Ends).is_some()
+        if absence.find(|clue| clue == Clue::Ends).is_some()
             || self.silence_of(down).is_some()
             || self.stall_of(down).is_some()
         {
