@@ -119,6 +119,7 @@ fn a_slow_command_is_named_in_any_time_zone_with_its_key_and_without_its_value()
                 && !text.contains("secret"),
             "{text}"
         );
+        assert_eq!(text.contains("time zone UTC+05:30"), zone_s > 0, "{text}");
         let hidden = explained(&[], &slowlog, &["--details", "--hide-addresses"]);
         assert!(
             hidden.contains("SET") && !hidden.contains("cart"),
@@ -140,6 +141,16 @@ fn a_command_that_was_too_short_or_ran_at_another_time_is_no_suspect() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_command_is_no_suspect_if_the_master_logged_meanwhile_or_another_fits_in_utc() {
+    let now = slowlog(WOKE_S, 6500, "del cart");
+    let text = explained(&["2.8 Cluster state changed: fail"], &now, &[]);
+    assert!(!text.contains("DEL"), "{text}");
+    let cron_job = slowlog(WOKE_S - 3 * 3600, 7000, "keys *");
+    let text = explained(&[], &(cron_job + &now), &[]);
+    assert!(text.contains("suspect: the command DEL cart"), "{text}");
 }
 
 #[test]
@@ -185,4 +196,6 @@ fn each_command_reads_a_ticket_and_remarks_on_a_very_low_timeout() {
         let wanted = format!("cluster-node-timeout = {timeout}");
         assert!(drill.contains(&wanted), "{drill}");
     }
+    let tuned = redrill(folder.path(), &["tune", "ticket.txt", "--seeds", "1"]);
+    assert!(tuned.out.contains("* 1000"), "{}{}", tuned.out, tuned.err);
 }

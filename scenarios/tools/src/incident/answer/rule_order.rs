@@ -20,18 +20,18 @@ impl Analysis {
                 .with_cause(Depth::Blocker, self.cause_of_obstacle(obstacle));
         }
         let failure = Failure::of(down);
-        let alike = episode
-            .downs
-            .iter()
-            .filter(|other| Failure::of(other) == failure);
-        let nodes: Vec<Who> = alike.map(|other| other.absence.who).collect();
+        let downs = episode.downs.iter();
+        let alike: Vec<&Down> = downs
+            .filter(|other| Failure::of(other) == failure)
+            .collect();
+        let nodes: Vec<Who> = alike.iter().map(|other| other.absence.who).collect();
         let trigger = self
             .server_shut_down(&nodes, failure)
             .or_else(|| self.server_crashed(&nodes, failure))
             .or_else(|| self.process_gone(&nodes, failure));
         match trigger {
             Some(cause) => finding.with_cause(Depth::Trigger, cause),
-            None => finding.with_cause(Depth::Symptom, self.stopped_answering(nodes, down)),
+            None => finding.with_cause(Depth::Symptom, self.stopped_answering(&alike, down)),
         }
     }
 

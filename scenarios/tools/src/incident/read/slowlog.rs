@@ -29,17 +29,27 @@ pub(crate) struct SlowCommand {
 pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     let mut all = Vec::new();
     let (mut server, mut words) = (None, Vec::new());
+    let mut has_sizes = false;
     for line in text.lines() {
         let line = line.trim_start_matches(['>', ' ', '\t']).trim_end();
-        if let Some(address) = prompt(line) {
+        let address = prompt(line);
+        if address.is_some() || asks_for_a_log(line) {
             all.extend(in_words(server, &words));
-            (server, words) = (address.parse().ok(), Vec::new());
-        } else if !line.is_empty() || ends_with_name(&words) {
+            (server, words) = (address.and_then(|text| text.parse().ok()), Vec::new());
+            // The other lists of COMMANDLOG look the same, but have bytes in place of a time.
+            has_sizes = line.to_ascii_lowercase().contains(" large-");
+        } else if !has_sizes && (!line.is_empty() || ends_with_name(&words)) {
             words.push(bare(line));
         }
     }
     all.extend(in_words(server, &words));
     all
+}
+
+/// Such as `$ valkey-cli COMMANDLOG GET 10 SLOW`.
+fn asks_for_a_log(line: &str) -> bool {
+    let line = line.to_ascii_lowercase();
+    line.contains("-cli ") && (line.contains("slowlog get") || line.contains("commandlog get"))
 }
 
 /// Values can look like the start of an entry, so we seek the next one only behind the client.
@@ -166,6 +176,17 @@ mod tests {
     fn a_reply_after_a_host_name_is_not_that_of_the_address_before() {
         let text = "192.0.2.1:7000> PING\nPONG\nredis-2:7001> SLOWLOG GET\n7\n1798954979\n2000000\nsave\n192.0.2.9:5";
         assert_eq!(read(text), ["None 2000 SAVE None"]);
+    }
+
+    #[test]
+    fn the_bytes_of_a_large_reply_are_no_time() {
+        let entry = "7\n1798954979\n2000000\nget\nb\n192.0.2.9:5";
+        for start in ["$ valkey-cli", "node:7000>"] {
+            let text = format!(
+                "{start} COMMANDLOG GET 9 LARGE-REPLY\n{entry}\n{start} COMMANDLOG GET 9 SLOW\n{entry}"
+            );
+            assert_eq!(read(&text), [r#"None 2000 GET Some("b")"#]);
+        }
     }
 
     #[test]

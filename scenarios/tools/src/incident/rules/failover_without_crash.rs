@@ -10,7 +10,7 @@
 //!
 //! redrill names a fork if the master logged its start and its end, and a command if you give the reply to `SLOWLOG GET`, or
 //! the address of a node. It must have lasted for the node-timeout, and until the master was missed. Only the name and the key
-//! of a command are shown.
+//! of a command are shown. `SLOWLOG` has UTC; if a command fits only in another time zone, the result names that zone.
 //!
 //! Otherwise these commands decide it. The first two forget everything in a restart:
 //!
@@ -24,11 +24,13 @@
 // paused one logs nothing, and then everything at once. A slow process or a partial cut can imitate the other kind, so
 // the result is only a suspect.
 
+use redrill_node::Config;
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Refusal, Said};
 
 use super::codes;
 use super::rule_result::{Depth, Finding};
+use super::stall_causes::tuning_step;
 use crate::incident::read::processes::is_of_start;
 use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role};
 use crate::incident::timeline::analysis::Analysis;
@@ -39,7 +41,6 @@ use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{Down, Episode};
 use crate::incident::timeline::stalls::Stall;
 use crate::incident::wording::names_and_times::{at_least, length};
-use crate::incident::wording::stall_causes::stall_steps;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Silence {
@@ -380,9 +381,7 @@ impl Analysis {
         let who = silence.back.who;
         let (mut cause, reason, signs) = match self.stall_in(silence) {
             Some(stall) => {
-                let title = self.stall_title(&stall);
-                let mut cause = self.problem(codes::FAILOVER_WITHOUT_CRASH, [who], &title);
-                cause.next_steps = stall_steps(&stall);
+                let cause = self.cause_of_stall(codes::FAILOVER_WITHOUT_CRASH, who, &stall);
                 let (reason, signs) = self.stall_evidence(&stall);
                 (cause, format!(" {reason}"), signs)
             }
@@ -430,7 +429,9 @@ impl Analysis {
             None => deciding_steps(self.name(who), silence.suspect),
         };
         if silence.is_proved {
-            cause.next_steps.push(tuning_step(silence, timeout_ms));
+            cause
+                .next_steps
+                .push(tuning_for_silence(silence, timeout_ms));
         }
         let (reason, sign) = match script {
             Some(_) => (" It had just reported a slow script.".to_owned(), script),
@@ -498,20 +499,15 @@ fn deciding_steps(name: &str, suspect: Option<Suspect>) -> Vec<NextStep> {
     ]
 }
 
-/// The logs give only a lower bound for the pause.
-fn tuning_step(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
-    let seconds = (silence.beyond_timeout_ms + timeout_ms.unwrap_or(0))
-        .unsigned_abs()
-        .div_ceil(1000)
-        .max(1);
-    let rest = if timeout_ms.is_some() {
-        "It may have been longer"
-    } else {
-        "Add yours to this time"
+/// The logs give only a lower bound for the pause. Servers do not log their node-timeout.
+fn tuning_for_silence(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
+    let default_ms = (Config::default().node_timeout_us() / 1000).cast_signed();
+    let which = match timeout_ms {
+        Some(_) => "for it. It may have been longer".to_owned(),
+        None => {
+            format!("for it. This time assumes the default of {default_ms}; --config gives yours")
+        }
     };
-    NextStep {
-        when: Some("it can recur".into()),
-        ..NextStep::new(format!("find a node-timeout for it. {rest}"))
-            .command(format!("redrill tune --pause {seconds}s"))
-    }
+    let pause_ms = silence.beyond_timeout_ms + timeout_ms.unwrap_or(default_ms);
+    tuning_step(&which, pause_ms)
 }

@@ -21,6 +21,7 @@ pub(super) mod rule_result;
 mod save_failed;
 mod server_crashed;
 mod server_shut_down;
+mod stall_causes;
 mod state_was_fail;
 mod stopped_answering;
 mod too_few_votes;

@@ -18,12 +18,11 @@ use super::failover_without_crash::SLOWLOG;
 use super::rule_result::{Depth, Finding};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::lines_about_nodes::Clue;
-use crate::incident::timeline::nodes::{Sign, Who};
+use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::Down;
 use crate::incident::timeline::stalls::Stall;
 use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::names_and_times::length;
-use crate::incident::wording::stall_causes::stall_steps;
 
 /// Nodes that are marked FAIL within this time of each other, ms, have failed together.
 const TOGETHER_MS: i64 = 10_000;
@@ -33,14 +32,12 @@ impl Analysis {
         self.stall_at(down.absence.who, down.absence.mark()?.at_ms())
     }
 
-    /// For a master that was down, if no other rule says why.
-    pub(crate) fn stopped_answering(&self, nodes: Vec<Who>, down: &Down) -> Diagnostic {
+    /// For a master that was down, if no other rule says why. The others in `alike` have failed in the same way.
+    pub(crate) fn stopped_answering(&self, alike: &[&Down], down: &Down) -> Diagnostic {
         let absence = &down.absence;
         if let Some(stall) = self.stall_of(down) {
             let (sentence, signs) = self.stall_evidence(&stall);
-            let title = self.stall_title(&stall);
-            let mut cause = self.problem(codes::STOPPED_ANSWERING, [absence.who], &title);
-            cause.next_steps = stall_steps(&stall);
+            let cause = self.cause_of_stall(codes::STOPPED_ANSWERING, absence.who, &stall);
             return cause.evidence([self.cited(&sentence, &signs)]);
         }
         let cleared = absence.find(|clue| matches!(clue, Clue::Cleared(_)));
@@ -58,9 +55,10 @@ impl Analysis {
             "Ask {} whether it restarted (uptime), or ran a slow command",
             self.name(absence.who)
         ));
+        let unexplained = alike.iter().filter(|other| self.stall_of(other).is_none());
         self.problem(
             codes::STOPPED_ANSWERING,
-            nodes,
+            unexplained.map(|other| other.absence.who),
             "stopped answering; the logs do not show why",
         )
         .evidence(marked)

@@ -7,5 +7,4 @@ pub(super) mod names_and_times;
 mod quoted_lines;
 mod save_and_sync_lines;
 pub(super) mod single_lines;
-pub(crate) mod stall_causes;
 pub(super) mod what_was_read;

@@ -1,32 +1,35 @@
-//! Words for a fork or a slow command that has blocked a node, and for what avoids it.
+//! The fork or the slow command that has blocked a node, and what avoids it. Two codes name it.
 
-use redrill_reports::diagnostics::NextStep;
+use redrill_reports::diagnostics::{Code, Diagnostic, NextStep};
 
-use super::names_and_times::length;
 use crate::incident::read::ForkFor;
 use crate::incident::read::slowlog::SlowCommand;
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::nodes::{Sign, Who};
 use crate::incident::timeline::stalls::{Stall, StallCause};
+use crate::incident::wording::names_and_times::length;
 
 const FASTER_FORKS: &str = "Keep less data on each node: a fork takes longer with more memory. latest_fork_usec in INFO \
                             stats has the time of the last one";
 
 impl Analysis {
-    /// Continues the name of its node. A pause from outside looks the same if it falls into that time.
-    pub(crate) fn stall_title(&self, stall: &Stall<'_>) -> String {
+    /// Only a suspect, because a pause from outside looks the same if it falls into that time.
+    pub(super) fn cause_of_stall(&self, code: Code, who: Who, stall: &Stall<'_>) -> Diagnostic {
         let suspect = match stall.cause {
             StallCause::Fork { purpose, .. } => format!("a fork {}", fork_for(purpose)),
-            StallCause::Command(command) => format!("the command {}", self.command(command)),
+            StallCause::Command { command, .. } => {
+                format!("the command {}", self.command(command))
+            }
         };
-        format!(
-            "was blocked for {}; suspect: {suspect}",
-            length(stall.took_ms)
-        )
+        let took = length(stall.took_ms);
+        let title = format!("was blocked for {took}; suspect: {suspect}");
+        self.problem(code, [who], &title)
+            .next(NextStep::new(remedy(stall.cause)))
+            .next(tuning_step("that tolerates it", stall.took_ms))
     }
 
     /// A sentence, and the lines that show it.
-    pub(crate) fn stall_evidence(&self, stall: &Stall<'_>) -> (String, Vec<Sign>) {
+    pub(super) fn stall_evidence(&self, stall: &Stall<'_>) -> (String, Vec<Sign>) {
         let took = length(stall.took_ms);
         match stall.cause {
             StallCause::Fork {
@@ -45,13 +48,20 @@ impl Analysis {
                 );
                 (sentence, lines.to_vec())
             }
-            StallCause::Command(command) => (
-                format!(
-                    "Its SLOWLOG has {} at that time, which took {took}.",
-                    self.command(command)
-                ),
-                Vec::new(),
-            ),
+            StallCause::Command { command, zone_ms } => {
+                let list = match command.server {
+                    Some(_) => "Its SLOWLOG",
+                    None => "The SLOWLOG that you gave",
+                };
+                let zone = match zone_ms {
+                    0 => String::new(),
+                    _ => format!(" That is if the log has the time zone {}.", zone(zone_ms)),
+                };
+                let command = self.command(command);
+                let sentence =
+                    format!("{list} has {command} at that time, which took {took}.{zone}");
+                (sentence, Vec::new())
+            }
         }
     }
 
@@ -63,23 +73,31 @@ impl Analysis {
     }
 }
 
-/// The remedy for its cause, and then the timeout that would tolerate it.
-pub(crate) fn stall_steps(stall: &Stall<'_>) -> Vec<NextStep> {
-    let remedy = match stall.cause {
+/// `which` continues "a node-timeout".
+pub(super) fn tuning_step(which: &str, pause_ms: i64) -> NextStep {
+    let seconds = pause_ms.unsigned_abs().div_ceil(1000).max(1);
+    NextStep {
+        when: Some("it can recur".into()),
+        ..NextStep::new(format!("find a node-timeout {which}"))
+            .command(format!("redrill tune --pause {seconds}s"))
+    }
+}
+
+fn remedy(cause: StallCause<'_>) -> String {
+    match cause {
         StallCause::Fork {
             lacks_backlog: true,
             ..
         } => "Raise repl-backlog-size, so that a replica that reconnects needs no full sync, and no fork".to_owned(),
         StallCause::Fork { .. } => FASTER_FORKS.to_owned(),
-        StallCause::Command(command) => instead_of(&command.name),
-    };
-    let seconds = stall.took_ms.unsigned_abs().div_ceil(1000);
-    let tune = NextStep {
-        when: Some("it can recur".into()),
-        ..NextStep::new("find a node-timeout that tolerates it")
-            .command(format!("redrill tune --pause {seconds}s"))
-    };
-    vec![NextStep::new(remedy), tune]
+        StallCause::Command { command, .. } => instead_of(&command.name),
+    }
+}
+
+fn zone(ahead_ms: i64) -> String {
+    let sign = if ahead_ms < 0 { '-' } else { '+' };
+    let minutes = ahead_ms.abs() / 60_000;
+    format!("UTC{sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
 const fn fork_for(purpose: ForkFor) -> &'static str {
