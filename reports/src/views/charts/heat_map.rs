@@ -23,8 +23,10 @@ pub(super) enum HeatMapStatistic {
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Cell {
     Value(f64),
-    /// No event was observed, or only a range is known. The rate is below this bound.
+    /// No event was observed. The rate is below this bound.
     Below(f64),
+    /// Only its ends are known. The colour is that of the upper one.
+    Range([f64; 2]),
     /// The value lies among events that had not happened when their run ended.
     Never,
     /// Nothing was measured.
@@ -55,11 +57,12 @@ impl HeatMapStatistic {
             }
             Self::FalseFailovers => {
                 let rate = statistics.measure(Measure::FalseFailovers)?.rate()?;
-                if has_drift {
-                    return Some(Cell::Below(rate.high? * DAYS_PER_YEAR));
-                }
                 if let Some(high) = rate.high.filter(|high| rate.amount == 0.0 && *high > 0.0) {
                     return Some(Cell::Below(high * DAYS_PER_YEAR));
+                }
+                if has_drift {
+                    let ends = [rate.low, rate.high?];
+                    return Some(Cell::Range(ends.map(|end| end * DAYS_PER_YEAR)));
                 }
                 Some(rate.estimate * DAYS_PER_YEAR)
             }
@@ -83,7 +86,7 @@ impl HeatMapStatistic {
             return 1.0;
         }
         let values = cells.iter().flatten().filter_map(|cell| match cell {
-            Cell::Value(value) => Some(*value),
+            Cell::Value(value) | Cell::Range([_, value]) => Some(*value),
             Cell::Below(_) | Cell::Never | Cell::Nothing => None,
         });
         let (_, high) = ends(values);
@@ -110,7 +113,7 @@ pub(super) fn draw(sweep: &Sweep, shown: HeatMapStatistic, look: Look) -> Option
         }
     }
     let is_nothing = |cell: &Cell| match cell {
-        Cell::Value(value) => *value == 0.0,
+        Cell::Value(value) | Cell::Range([_, value]) => *value == 0.0,
         Cell::Below(_) | Cell::Nothing => true,
         Cell::Never => false,
     };
@@ -256,18 +259,19 @@ impl Map {
     fn cell(&self, frame: &mut Frame, at: (usize, usize), cell: Cell) {
         let area = self.area(at);
         let area = Rect::new(area.left, area.top, area.right - 1.0, area.bottom - 1.0);
+        let mut coloured = |value: f64| {
+            let ground = colour(value / self.high);
+            frame.sheet.fill(area, ground);
+            TextStyle::new(12.0).colour(text_on(ground))
+        };
+        let number = |value| self.shown.value(value);
         let (words, style) = match cell {
-            Cell::Value(value) | Cell::Below(value) => {
-                let is_known = cell == Cell::Value(value);
-                let shown = if is_known { value } else { 0.0 };
-                let ground = colour(shown / self.high);
-                frame.sheet.fill(area, ground);
-                let sign = if is_known { "" } else { "< " };
-                (
-                    format!("{sign}{}", self.shown.value(value)),
-                    TextStyle::new(12.0).colour(text_on(ground)),
-                )
-            }
+            Cell::Value(value) => (number(value), coloured(value)),
+            Cell::Below(high) => (format!("< {}", number(high)), coloured(0.0)),
+            Cell::Range([low, high]) => (
+                format!("{} to {}", number(low), number(high)),
+                coloured(high),
+            ),
             Cell::Never | Cell::Nothing => {
                 without_value(frame, area, cell);
                 let words = if cell == Cell::Never { "open" } else { "" };

@@ -422,6 +422,31 @@ fn the_page_of_a_sweep_without_objectives_begins_with_its_losses_and_its_outages
 }
 
 #[test]
+fn with_drifting_masters_the_heat_map_has_ranges() {
+    let mut data = lenient(&[
+        Year {
+            false_failovers: 50,
+            ..FAST
+        },
+        SLOW,
+    ]);
+    let mut second = data.axes[0].clone();
+    second.values.truncate(1);
+    data.axes.push(second);
+    for configuration in &mut data.configurations {
+        configuration.value_indexes.push(0);
+    }
+    let run = &mut data.configurations[0].runs[0];
+    *run.measures.as_mut().unwrap().weather_after_drift_mut() = Some(run.weather_runs.clone());
+    let all = charts(&Sweep::new(data), &[], Theme::LIGHT);
+    let map = all
+        .iter()
+        .find(|chart| chart.name == "heat-false-failovers");
+    let svg = map.unwrap().svg_without_fonts().unwrap();
+    assert!(svg.contains(" to "), "{svg}");
+}
+
+#[test]
 fn only_a_lower_timeout_comes_with_the_busy_threshold() {
     let words = ["Keep busy-reply-threshold well below"];
     assert_says(lenient(&[FAST, SLOW]), &words, &[]);
