@@ -6,9 +6,9 @@
 pub(crate) mod tests;
 mod words;
 
-pub(crate) use self::words::busy_caution;
+pub(crate) use self::words::DEFAULT_BUSY_MS;
 #[doc(hidden)]
-pub use self::words::{BUSY_THRESHOLD, pause_cost};
+pub use self::words::{busy_caution, pause_cost};
 
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;

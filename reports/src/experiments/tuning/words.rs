@@ -18,13 +18,8 @@ const USUAL_RUNS: usize = 40;
 /// That of Redis.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
-/// The default of `busy-reply-threshold`.
-const DEFAULT_BUSY_MS: u64 = 5000;
-
-/// What must change with a low node-timeout. `docs/findings/slow-script.md` has the reason.
-#[doc(hidden)]
-pub const BUSY_THRESHOLD: &str =
-    "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.";
+/// The default of `busy-reply-threshold`. A saved tuning or sweep does not have the setting.
+pub(crate) const DEFAULT_BUSY_MS: u64 = 5000;
 
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
@@ -164,9 +159,11 @@ impl Tuning {
             ),
             None => {}
         }
-        let is_new = |value: &u64| Some(*value) != self.data.current_ms;
-        let new_ms = self.recommended_ms.filter(is_new);
-        sentences.extend(new_ms.and_then(busy_caution).map(str::to_owned));
+        if let Some(new_ms) = self.recommended_ms
+            && Some(new_ms) != self.data.current_ms
+        {
+            sentences.extend(busy_caution(new_ms, DEFAULT_BUSY_MS).map(str::to_owned));
+        }
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(
                 "With so low a value, a fork or a few lost packets can be enough for a failover. These runs had neither."
@@ -450,9 +447,12 @@ impl Tuning {
     }
 }
 
-/// For a new node-timeout, beside the default `busy-reply-threshold`.
-pub(crate) fn busy_caution(timeout_ms: u64) -> Option<&'static str> {
-    (timeout_ms < 2 * DEFAULT_BUSY_MS).then_some(BUSY_THRESHOLD)
+/// What must change with a new, low node-timeout. `docs/findings/slow-script.md` has the reason.
+#[must_use]
+pub fn busy_caution(timeout_ms: u64, busy_ms: u64) -> Option<&'static str> {
+    (timeout_ms / 2 < busy_ms).then_some(
+        "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.",
+    )
 }
 
 /// The cost of a lower node-timeout, for other advisers.

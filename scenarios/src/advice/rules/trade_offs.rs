@@ -4,7 +4,7 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
-use redrill_reports::tuning::BUSY_THRESHOLD;
+use redrill_reports::tuning::busy_caution;
 
 use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
@@ -202,9 +202,7 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
         .max(higher_ms)
         .max(Config::default().node_timeout_us() / 1000);
     let busy = layout.scenario.config.get("busy-reply-threshold");
-    let busy_ms: u64 = busy
-        .and_then(|text| text.parse().ok())
-        .unwrap_or(u64::MAX / 2);
+    let busy_ms: Option<u64> = busy.and_then(|text| text.parse().ok());
     // The present value is a change for nodes that have their own.
     [now_ms, lower_ms, higher_ms, tolerant_ms]
         .into_iter()
@@ -217,13 +215,15 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
             } else {
                 ("lower node-timeout", "Detects the failure sooner.")
             };
+            let caution = match busy_ms {
+                Some(busy_ms) if ms < now_ms => busy_caution(ms, busy_ms),
+                Some(_) | None => None,
+            };
             TradeOff {
                 family,
                 how,
                 settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-                cautions: Vec::from_iter(
-                    (ms < now_ms && ms < 2 * busy_ms).then(|| BUSY_THRESHOLD.to_owned()),
-                ),
+                cautions: caution.map(str::to_owned).into_iter().collect(),
             }
         })
 }

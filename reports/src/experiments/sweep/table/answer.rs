@@ -13,7 +13,7 @@ use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
-use crate::experiments::tuning::busy_caution;
+use crate::experiments::tuning::{DEFAULT_BUSY_MS, busy_caution};
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -43,7 +43,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
-    if let Some(caution) = lower_timeout_ms(sweep).and_then(busy_caution) {
+    if let Some(caution) = lower_timeout_ms(sweep).and_then(|ms| busy_caution(ms, DEFAULT_BUSY_MS))
+    {
         lead.to_do = format!("{} {caution}", lead.to_do);
     }
     let configurations = sweep.data.configurations.iter();
