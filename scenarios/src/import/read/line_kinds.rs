@@ -40,25 +40,24 @@ impl Lines {
         Self(lines.collect())
     }
 
-    /// The other lines are empty, so that all keep their numbers.
     pub(crate) fn only(&self, kinds: &[Kind]) -> String {
-        let lines = self.0.iter().map(|(kind, line)| {
-            if kinds.contains(kind) {
-                line.as_str()
-            } else {
-                ""
-            }
-        });
-        lines.flat_map(|line| [line, "\n"]).collect()
+        self.text(|kind, _| kinds.contains(&kind))
     }
 
     /// Prose and log lines with a node id look like damaged nodes. A few words may be the rest of one.
     pub(crate) fn without_sentences(&self) -> String {
         const FEWEST_WORDS: usize = 5;
+        self.text(|kind, line| kind == Kind::Node || line.split_whitespace().count() < FEWEST_WORDS)
+    }
+
+    /// The other lines are empty, so that all keep their numbers.
+    fn text(&self, is_kept: impl Fn(Kind, &str) -> bool) -> String {
         let lines = self.0.iter().map(|(kind, line)| {
-            let is_sentence =
-                *kind != Kind::Node && line.split_whitespace().count() >= FEWEST_WORDS;
-            if is_sentence { "" } else { line.as_str() }
+            if is_kept(*kind, line) {
+                line.as_str()
+            } else {
+                ""
+            }
         });
         lines.flat_map(|line| [line, "\n"]).collect()
     }

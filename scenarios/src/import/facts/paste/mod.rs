@@ -84,6 +84,24 @@ impl List {
 }
 
 impl File {
+    fn new(name: &str, text: &str) -> Self {
+        let lines = Lines::of(text);
+        let is_whole = text.lines().all(config_file::is_understood)
+            && lines.only(&[Kind::Directive]).contains("cluster-enabled");
+        Self {
+            name: name.to_owned(),
+            list: List::find(&lines).filter(|_| !is_whole),
+            configuration: is_whole.then(|| text.to_owned()),
+            cluster_info: cluster_info(&lines),
+            replies: if is_whole {
+                Vec::new()
+            } else {
+                replies(&lines)
+            },
+            lines,
+        }
+    }
+
     fn add_replies(&self, cluster: &mut RealCluster) {
         if !self.replies.is_empty() {
             cluster.read_all_replies(&self.lines.only(&[Kind::Field, Kind::Other]), &self.name);
@@ -180,21 +198,7 @@ pub struct Sorted {
 impl Material {
     /// `text` has no lines of logs.
     pub fn add(&mut self, name: &str, text: &str) {
-        let lines = Lines::of(text);
-        let is_whole = text.lines().all(config_file::is_understood)
-            && lines.only(&[Kind::Directive]).contains("cluster-enabled");
-        self.files.push(File {
-            name: name.to_owned(),
-            list: List::find(&lines).filter(|_| !is_whole),
-            configuration: is_whole.then(|| text.to_owned()),
-            cluster_info: cluster_info(&lines),
-            replies: if is_whole {
-                Vec::new()
-            } else {
-                replies(&lines)
-            },
-            lines,
-        });
+        self.files.push(File::new(name, text));
     }
 
     /// A `running` cluster is newer than any saved list or reply, so only the settings of files are added to it.
@@ -265,12 +269,11 @@ impl RealCluster {
     /// Adds the settings and the replies that were pasted beside its list.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_paste(self, name: &str, text: &str) -> Self {
-        let mut material = Material::default();
-        material.add(name, text);
-        let mut cluster = material.sort(Some(self)).cluster;
-        material.files[0].add_replies(&mut cluster);
-        cluster
+    pub fn with_paste(mut self, name: &str, text: &str) -> Self {
+        let file = File::new(name, text);
+        file.add_replies(&mut self);
+        self.sources.extend(excerpt(&file));
+        self
     }
 }
 
