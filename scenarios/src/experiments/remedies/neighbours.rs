@@ -60,14 +60,11 @@ impl<'a> Neighbours<'a> {
         for neighbour in all {
             pairs.extend(self.pair(neighbour, variant)?);
         }
-        let losing = pairs.iter().filter(|pair| {
-            Harm::LostWrites
-                .increase(&pair.before, &pair.after)
-                .is_some()
-        });
-        let losses = losing.map(|pair| (pair.neighbour, pair.means(Harm::LostWrites)));
-        let mut losses = Vec::from_iter(losses);
-        losses.retain(|(_, [before, after])| after > before);
+        let losses = pairs
+            .iter()
+            .filter(|pair| loses_more(&pair.before, &pair.after))
+            .map(|pair| (pair.neighbour, pair.lost()))
+            .collect();
         let objection = pairs
             .iter()
             .find_map(|pair| pair.objection(variant, before))
@@ -108,8 +105,8 @@ impl<'a> Neighbours<'a> {
 }
 
 impl Pair {
-    fn means(&self, harm: Harm) -> [f64; 2] {
-        [&self.before, &self.after].map(|runs| Harm::means(runs)[&harm].value)
+    fn lost(&self) -> [f64; 2] {
+        [lost(&self.before), lost(&self.after)]
     }
 
     /// If the change helps in the drill for a reason that this neighbour takes away.
@@ -123,29 +120,33 @@ impl Pair {
                 let outlasts = variant.proposal.family == HIGHER_TIMEOUT
                     && !reduced.contains(&Harm::FailoversWithoutCrash)
                     && !reduced.iter().any(still_helps);
-                outlasts.then(|| Objection::Outlasts(self.means(Harm::LostWrites)))
+                outlasts.then(|| Objection::Outlasts(self.lost()))
             }
             Neighbour::Supervised => (!reduced.iter().any(still_helps)).then_some(Objection::Exits),
         }
     }
 }
 
+/// The mean of the runs.
+fn lost(runs: &[RunSummary]) -> f64 {
+    Harm::means(runs)[&Harm::LostWrites].value
+}
+
+fn loses_more(before: &[RunSummary], after: &[RunSummary]) -> bool {
+    lost(after) > lost(before) && Harm::LostWrites.increase(before, after).is_some()
+}
+
 /// If its worst loss is higher than the worst one of the drill and its neighbours.
 fn worse_loss(pairs: &[Pair], before: &Runs) -> Option<Objection> {
-    let lost = |runs: &&[RunSummary]| Harm::means(runs)[&Harm::LostWrites].value;
-    let unchanged = pairs.iter().map(|pair| &pair.before[..]);
+    let unchanged = pairs.iter().map(|pair| &pair.before);
     let worst_before = unchanged
-        .chain([&before.summaries[..]])
+        .chain([&before.summaries])
         .max_by(|one, other| lost(one).total_cmp(&lost(other)))?;
     let worst = pairs
         .iter()
-        .max_by(|one, other| lost(&&one.after[..]).total_cmp(&lost(&&other.after[..])))?;
-    let [before, after] = [worst_before, &worst.after].map(|runs| lost(&runs));
-    let is_worse = after > before
-        && Harm::LostWrites
-            .increase(worst_before, &worst.after)
-            .is_some();
-    is_worse.then(|| Objection::LosesMore(worst.neighbour, worst.means(Harm::LostWrites)))
+        .max_by(|one, other| lost(&one.after).total_cmp(&lost(&other.after)))?;
+    loses_more(worst_before, &worst.after)
+        .then(|| Objection::LosesMore(worst.neighbour, worst.lost()))
 }
 
 fn overrides(drill: &Drill, neighbour: Neighbour) -> Option<Vec<String>> {

@@ -12,6 +12,8 @@ use crate::advice::change::durations::seconds;
 use crate::advice::rules::trade_offs::{self, TradeOff};
 use crate::layout::Layout;
 
+pub(super) const LONGER_CLIENT_TIMEOUT: &str = "longer client timeout";
+
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
     /// Those of one family are alternatives, the mildest first.
@@ -203,7 +205,7 @@ fn client_timeout(keys: &Table, old_us: u64, new_us: u64) -> Proposal {
         .collect();
     let (family, how, caution) = if new_us > old_us {
         (
-            "longer client timeout",
+            LONGER_CLIENT_TIMEOUT,
             "Commands wait until the shard is back.",
             "Requests then wait for that long instead of failing.",
         )

@@ -4,7 +4,7 @@ use redrill_reports::remedies::{Harm, Reduction};
 use redrill_reports::summary::RunSummary;
 
 use super::hits::Hits;
-use super::proposals::Proposal;
+use super::proposals::{LONGER_CLIENT_TIMEOUT, Proposal};
 use super::runner::NoAnswer;
 use crate::advice::change::durations::seconds;
 use crate::advice::rehearsal::prices::Setup;
@@ -109,7 +109,16 @@ impl Variant {
         let harms = Harm::ALL
             .into_iter()
             .filter(move |harm| !(has_same_gap && *harm == Harm::OutageMs));
-        harms.filter_map(move |harm| Some((harm, of(harm)?)))
+        // A client that waits sends fewer commands, so fewer fail. That helps only if it outwaits the outage.
+        let only_waits = self.proposal.family == LONGER_CLIENT_TIMEOUT
+            && self
+                .runs
+                .summaries
+                .iter()
+                .any(|run| Harm::FailedOperations.is_in(run));
+        harms
+            .filter(move |harm| !(only_waits && *harm == Harm::FailedOperations))
+            .filter_map(move |harm| Some((harm, of(harm)?)))
     }
 
     pub(super) fn certain_reductions(&self, before: &Runs) -> Vec<Harm> {
