@@ -826,7 +826,7 @@ fn logs_without_a_cluster_are_named() {
 
 #[test]
 fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_once() {
-    let said = |replaced_s: f64| {
+    let said = |replaced_s: f64, slowlog: &str| {
         let folder = tempfile::tempdir().unwrap();
         let old = format!(
             "1 M Node configuration loaded, I'm ID1\n1 M Ready to accept connections\n3 M Cluster state changed: ok
@@ -841,11 +841,24 @@ fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_o
         for (name, log) in [("old.log", old), ("new.log", new)] {
             fs::write(folder.path().join(name), written(&log)).unwrap();
         }
+        fs::write(folder.path().join("slowlog.txt"), slowlog).unwrap();
         let incident = explain(&read(&[folder.path().to_owned()]));
         incident.diagnostics[0].title.in_drill()
     };
-    assert_says(&said(9.95), "was silent for at least the node-timeout");
-    assert_says(&said(10.7), "was silent for at least 1.70 s plus");
+    assert_says(&said(9.95, ""), "was silent for at least the node-timeout");
+    assert_says(&said(10.7, ""), "was silent for at least 1.70 s plus");
+    // Nor does a short command explain a long silence.
+    let keys = |ended_s: u64, took_s: u64| {
+        format!(
+            "1\n{}\n{took_s}000000\nkeys\n*\n192.0.2.9:5",
+            1_767_225_600 + ended_s
+        )
+    };
+    assert_says(
+        &said(15.0, &keys(9, 2)),
+        "was silent for at least 6.00 s plus",
+    );
+    assert_says(&said(15.0, &keys(14, 8)), "suspect: the command KEYS");
 }
 
 #[test]

@@ -271,11 +271,14 @@ pub(crate) fn ask_beside_logs(
     let (_, _, cluster) = ask_with(target, further, &access)?;
     if logs.other_text().iter().any(|file| file.log_lines > 0) {
         let (servers, addresses): (Vec<_>, Vec<_>) = cluster.answered().into_iter().unzip();
-        for (server, words) in servers
-            .into_iter()
-            .zip(running::slowlogs(&addresses, &access))
-        {
-            logs.add_slowlog(server, &words);
+        let replies = running::slowlogs(&addresses, &access);
+        if replies.contains(&None) {
+            output::message(
+                "warning: not all nodes answered SLOWLOG GET. An ACL user needs +slowlog|get",
+            );
+        }
+        for (server, words) in servers.into_iter().zip(replies) {
+            logs.add_slowlog(server, &words.unwrap_or_default());
         }
     }
     Ok(cluster)

@@ -51,12 +51,12 @@ impl RunningNodes for Nodes<'_> {
     }
 }
 
-/// The words of each reply to `SLOWLOG GET`; none if a node refuses it.
-pub(super) fn slowlogs(addresses: &[String], access: &Access) -> Vec<Vec<String>> {
+/// The words of each reply to `SLOWLOG GET`; `None` if a node refuses it.
+pub(super) fn slowlogs(addresses: &[String], access: &Access) -> Vec<Option<Vec<String>>> {
     at_once(addresses, |address| {
         let connection = Connection::open(address, access);
         let reply = connection.and_then(|mut connection| connection.ask(Question::Slowlog));
-        reply.unwrap_or_default()
+        reply.ok()
     })
 }
 

@@ -35,7 +35,11 @@ impl Logs {
     #[doc(hidden)]
     pub fn add_slowlog(&mut self, server: SocketAddr, words: &[String]) {
         let words = Vec::from_iter(words.iter().map(String::as_str));
-        let commands = slowlog::in_words(Some(server), &words);
+        let server = slowlog::Server {
+            ip: Some(server.ip()),
+            port: Some(server.port()),
+        };
+        let commands = slowlog::in_words(server, &words);
         self.input.slow_commands.extend(commands);
     }
 

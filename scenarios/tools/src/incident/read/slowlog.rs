@@ -1,6 +1,6 @@
 //! Reads the reply to `SLOWLOG GET`. We keep the name and the key of a command, and drop its values at once.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use redrill_node::{Word, key_of_command};
 
@@ -13,10 +13,16 @@ const MOST_WORDS: usize = 34;
 const LONGEST_NAME: usize = 32;
 const LONGEST_KEY: usize = 60;
 
+/// What a prompt or a command line says about the node that was asked.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Server {
+    pub(crate) ip: Option<IpAddr>,
+    pub(crate) port: Option<u16>,
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct SlowCommand {
-    /// `None` if no prompt has its IP address.
-    pub(crate) server: Option<SocketAddr>,
+    pub(crate) server: Server,
     /// The Unix time of its end.
     pub(crate) ended_s: i64,
     pub(crate) took_ms: i64,
@@ -28,14 +34,13 @@ pub(crate) struct SlowCommand {
 /// As `redis-cli` prints the reply into a terminal, or into a file.
 pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     let mut all = Vec::new();
-    let (mut server, mut words) = (None, Vec::new());
+    let (mut server, mut words) = (Server::default(), Vec::new());
     let mut has_sizes = false;
     for line in text.lines() {
         let line = line.trim_start_matches(['>', ' ', '\t']).trim_end();
-        let address = prompt(line);
-        if address.is_some() || asks_for_a_log(line) {
+        if let Some(asked) = prompt(line).or_else(|| command_line(line)) {
             all.extend(in_words(server, &words));
-            (server, words) = (address.and_then(|text| text.parse().ok()), Vec::new());
+            (server, words) = (asked, Vec::new());
             // The other lists of COMMANDLOG look the same, but have bytes in place of a time.
             has_sizes = line.to_ascii_lowercase().contains(" large-");
         } else if !has_sizes && (!line.is_empty() || ends_with_name(&words)) {
@@ -46,14 +51,27 @@ pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     all
 }
 
-/// Such as `$ valkey-cli COMMANDLOG GET 10 SLOW`.
-fn asks_for_a_log(line: &str) -> bool {
+/// Such as `$ valkey-cli -p 7000 COMMANDLOG GET 10 SLOW`.
+fn command_line(line: &str) -> Option<Server> {
     let line = line.to_ascii_lowercase();
-    line.contains("-cli ") && (line.contains("slowlog get") || line.contains("commandlog get"))
+    let (_, options) = line.split_once("-cli ")?;
+    if !options.contains("slowlog get") && !options.contains("commandlog get") {
+        return None;
+    }
+    let value = |flag| {
+        options
+            .split_whitespace()
+            .skip_while(|word| *word != flag)
+            .nth(1)
+    };
+    Some(Server {
+        ip: value("-h").and_then(|host| host.parse().ok()),
+        port: value("-p").and_then(|port| port.parse().ok()),
+    })
 }
 
 /// Values can look like the start of an entry, so we seek the next one only behind the client.
-pub(super) fn in_words(server: Option<SocketAddr>, mut words: &[&str]) -> Vec<SlowCommand> {
+pub(super) fn in_words(server: Server, mut words: &[&str]) -> Vec<SlowCommand> {
     let mut all = Vec::new();
     while let [id, time, length, rest @ ..] = words {
         let Some((ended_s, took_us)) = head([id, time, length]) else {
@@ -89,16 +107,23 @@ fn ends_with_name(words: &[&str]) -> bool {
     matches!(words, [.., id, time, length, _] if head([id, time, length]).is_some())
 }
 
+/// People hide addresses, as in `x.x.x.x:5123`.
 fn is_client(word: &str) -> bool {
-    let is_unix_socket = word.starts_with('/') && word.ends_with(":0");
-    is_unix_socket || word.parse::<SocketAddr>().is_ok()
+    let Some((host, port)) = word.rsplit_once(':') else {
+        return false;
+    };
+    let has_no_port = port == "0" && host.starts_with(['/', '?']);
+    let is_hidden = host.split('.').count() == 4 && port.parse::<u16>().is_ok();
+    has_no_port || is_hidden || word.parse::<SocketAddr>().is_ok()
 }
 
-/// The server of `redis-0:6379> SLOWLOG GET`.
-fn prompt(line: &str) -> Option<&str> {
+/// Such as `redis-0:6379> SLOWLOG GET`.
+fn prompt(line: &str) -> Option<Server> {
     let (server, _) = line.split_once('>')?;
     let (host, port) = server.rsplit_once(':')?;
-    (!host.contains(' ') && port.parse::<u16>().is_ok()).then_some(server)
+    let port = Some(port.parse().ok()?);
+    let ip = host.trim_matches(['[', ']']).parse().ok();
+    (!host.contains(' ')).then_some(Server { ip, port })
 }
 
 /// Without the numbers of the lists that it begins, its type and its quotes.
@@ -125,6 +150,10 @@ fn name(word: &str) -> Option<String> {
 
 /// `None` for a command that we do not know: its first argument may be a value.
 fn key(command: &[&str]) -> Option<String> {
+    // In a file, each line of a script looks like a word.
+    if ["EVAL", "EVAL_RO"].contains(&name(command.first()?)?.as_str()) {
+        return None;
+    }
     let words = Vec::from_iter(command.iter().map(|word| Word::from((*word).to_owned())));
     let (key, _) = key_of_command(&words)?;
     let text = String::from_utf8_lossy(key).replace(char::is_control, " ");
@@ -141,7 +170,7 @@ mod tests {
 
     fn read(text: &str) -> Vec<String> {
         let words = |found: SlowCommand| {
-            let (server, key) = (found.server.map(|own| own.port()), found.key);
+            let (server, key) = (found.server.port, found.key);
             format!("{server:?} {} {} {key:?}", found.took_ms, found.name)
         };
         in_text(text).into_iter().map(words).collect()
@@ -175,7 +204,7 @@ mod tests {
     #[test]
     fn a_reply_after_a_host_name_is_not_that_of_the_address_before() {
         let text = "192.0.2.1:7000> PING\nPONG\nredis-2:7001> SLOWLOG GET\n7\n1798954979\n2000000\nsave\n192.0.2.9:5";
-        assert_eq!(read(text), ["None 2000 SAVE None"]);
+        assert_eq!(read(text), ["Some(7001) 2000 SAVE None"]);
     }
 
     #[test]
@@ -185,8 +214,25 @@ mod tests {
             let text = format!(
                 "{start} COMMANDLOG GET 9 LARGE-REPLY\n{entry}\n{start} COMMANDLOG GET 9 SLOW\n{entry}"
             );
-            assert_eq!(read(&text), [r#"None 2000 GET Some("b")"#]);
+            assert_eq!(read(&text).len(), 1);
         }
+    }
+
+    #[test]
+    fn an_entry_ends_with_a_hidden_client_too() {
+        for client in ["x.x.x.x:5123", "?:0"] {
+            let entry = format!("7\n1798954979\n2000000\nget\nuser:1\n{client}\n");
+            assert_eq!(
+                read(&entry.repeat(2)),
+                [r#"None 2000 GET Some("user:1")"#; 2]
+            );
+        }
+    }
+
+    #[test]
+    fn no_line_of_a_script_is_its_key() {
+        let file = "7\n1798954979\n2000000\neval\nlocal a =\n1\nsecret\n0\n192.0.2.9:5";
+        assert_eq!(read(file), ["None 2000 EVAL None"]);
     }
 
     #[test]

@@ -39,7 +39,7 @@ use crate::incident::timeline::lines_about_nodes::is_mark;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::{Down, Episode};
-use crate::incident::timeline::stalls::Stall;
+use crate::incident::timeline::stalls::{LEAST_MS, SECOND_MS, Stall};
 use crate::incident::wording::names_and_times::{at_least, length};
 
 #[derive(Clone, Copy, Debug)]
@@ -366,15 +366,15 @@ impl Analysis {
         (would_show_stop && is_late).then_some(Suspect::Process)
     }
 
-    /// A master that has noticed its isolation was not blocked.
+    /// A master that has noticed its isolation was not blocked, and a short stall does not explain a long silence.
     pub(crate) fn stall_in(&self, silence: &Silence) -> Option<Stall<'_>> {
         if silence.suspect == Some(Suspect::Network) {
             return None;
         }
-        self.stall_at(
-            silence.back.who,
-            silence.mark.unwrap_or(silence.woke).at_ms(),
-        )
+        let missed_ms = silence.mark.unwrap_or(silence.woke).at_ms();
+        let silent_ms = self.timeout.ms().unwrap_or(LEAST_MS) + silence.beyond_timeout_ms;
+        self.stall_at(silence.back.who, missed_ms)
+            .filter(|stall| stall.took_ms + SECOND_MS >= silent_ms)
     }
 
     pub(crate) fn finding_of_silence(&self, silence: &Silence) -> Finding {
@@ -499,15 +499,24 @@ fn deciding_steps(name: &str, suspect: Option<Suspect>) -> Vec<NextStep> {
     ]
 }
 
-/// The logs give only a lower bound for the pause. Servers do not log their node-timeout.
+/// With the lower bound of the pause, `tune` would clear the timeout that has just failed. So it gets the longest that fits.
 fn tuning_for_silence(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
     let default_ms = (Config::default().node_timeout_us() / 1000).cast_signed();
+    let woke_ms = silence.woke.at_ms();
+    let marked_ms = silence
+        .mark
+        .map_or(silence.beyond_timeout_ms, |mark| woke_ms - mark.at_ms());
+    // A ping is due each half timeout, and the timeout counts from it.
+    let mut pause_ms = marked_ms.max(0) + timeout_ms.unwrap_or(default_ms) * 3 / 2;
+    if let Some(before) = silence
+        .before
+        .filter(|_| silence.suspect == Some(Suspect::Process))
+    {
+        pause_ms = pause_ms.min(woke_ms - before.at_ms());
+    }
     let which = match timeout_ms {
-        Some(_) => "for it. It may have been longer".to_owned(),
-        None => {
-            format!("for it. This time assumes the default of {default_ms}; --config gives yours")
-        }
+        Some(_) => "for it. It can have lasted this long",
+        None => "for it. This time assumes the default node-timeout; --config gives yours",
     };
-    let pause_ms = silence.beyond_timeout_ms + timeout_ms.unwrap_or(default_ms);
-    tuning_step(&which, pause_ms)
+    tuning_step(which, pause_ms)
 }

@@ -49,17 +49,13 @@ impl Analysis {
                 (sentence, lines.to_vec())
             }
             StallCause::Command { command, zone_ms } => {
-                let list = match command.server {
-                    Some(_) => "Its SLOWLOG",
-                    None => "The SLOWLOG that you gave",
-                };
                 let zone = match zone_ms {
                     0 => String::new(),
                     _ => format!(" That is if the log has the time zone {}.", zone(zone_ms)),
                 };
                 let command = self.command(command);
                 let sentence =
-                    format!("{list} has {command} at that time, which took {took}.{zone}");
+                    format!("SLOWLOG has {command} at that time, which took {took}.{zone}");
                 (sentence, Vec::new())
             }
         }

@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 use std::ops::Range;
 
 use redrill_sim::server_lines::words::Said;
@@ -10,7 +9,7 @@ use redrill_sim::server_lines::words::Said;
 use super::analysis::Analysis;
 use super::clock_offsets::MESSAGE_MS;
 use super::nodes::{Sign, Who};
-use crate::incident::read::slowlog::SlowCommand;
+use crate::incident::read::slowlog::{Server, SlowCommand};
 use crate::incident::read::{ForkFor, Hint, Line, Role, dates};
 
 /// A time in which a process did only one thing.
@@ -37,13 +36,13 @@ pub(crate) enum StallCause<'a> {
 }
 
 /// Without a node-timeout, a shorter stall explains nothing.
-const LEAST_MS: i64 = 1000;
+pub(crate) const LEAST_MS: i64 = 1000;
 
 /// A master waits for further replicas before it forks, by default for 5 s.
 const LONGEST_SYNC_DELAY_MS: i64 = 10_000;
 
 /// `SLOWLOG` has whole seconds.
-const SECOND_MS: i64 = 1000;
+pub(crate) const SECOND_MS: i64 = 1000;
 const ROUNDING_MS: i64 = SECOND_MS * 6 / 10;
 
 /// No time zone is further from UTC.
@@ -147,11 +146,12 @@ impl Analysis {
     fn slow_commands(&self, who: Who) -> impl Iterator<Item = &SlowCommand> {
         let own = self.last_address(who);
         self.input.slow_commands.iter().filter(move |command| {
-            // People ask a node on its own host.
-            let is_other = |(asked, own): (SocketAddr, SocketAddr)| {
-                asked.port() != own.port() || asked.ip() != own.ip() && !asked.ip().is_loopback()
-            };
-            !command.server.zip(own).is_some_and(is_other)
+            let Server { ip, port } = command.server;
+            own.is_none_or(|own| {
+                // People ask a node on its own host.
+                ip.is_none_or(|ip| ip == own.ip() || ip.is_loopback())
+                    && port.is_none_or(|port| port == own.port())
+            })
         })
     }
 }
