@@ -44,10 +44,12 @@ impl Lines {
         self.text(|kind, _| kinds.contains(&kind))
     }
 
-    /// Prose and log lines with a node id look like damaged nodes. A few words may be the rest of one.
-    pub(crate) fn without_sentences(&self) -> String {
-        const FEWEST_WORDS: usize = 5;
-        self.text(|kind, line| kind == Kind::Node || line.split_whitespace().count() < FEWEST_WORDS)
+    /// Prose and log lines with a node id look like damaged nodes.
+    pub(crate) fn without_mentions(&self) -> String {
+        self.text(|kind, line| {
+            let may_be_cut = line.split_whitespace().count() < 3;
+            kind == Kind::Node || may_be_cut || !pasted::may_be_a_damaged_node(line)
+        })
     }
 
     /// The other lines are empty, so that all keep their numbers.

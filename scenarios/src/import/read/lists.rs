@@ -72,7 +72,7 @@ pub(crate) fn nodes(
     }
     // An error must not repeat a password, and a password can look like a damaged id.
     let read = printed_list(&words).or_else(|_| printed_list(&passwords::hidden(&words)));
-    read.or_else(|error| printed_list(&Lines::of(&words).without_sentences()).or(Err(error)))
+    read.or_else(|error| printed_list(&Lines::of(&words).without_mentions()).or(Err(error)))
 }
 
 /// The `availability-zone` of nodes. Since Valkey 9.1, `nodes.conf` and `CLUSTER SHARDS` have it.
