@@ -339,8 +339,11 @@ impl Sweep {
         (self.statistics.get(configuration)?).of_any(measure.into(), runs, self.data.recorded_ms)
     }
 
-    /// How a configuration differs from the base in one statistic.
+    /// How a configuration differs from the base in one statistic. A yearly rate with drift has no estimate to compare.
     pub(crate) fn difference(&self, index: usize, of: (Measure, Compared)) -> Option<&Difference> {
+        if is_rate(of.0.open()) && self.has_drift() {
+            return None;
+        }
         let mut differences = self.differences[index].iter();
         let found = differences.find(|it| (it.measure, it.difference.compared) == of)?;
         Some(&found.difference)

@@ -6,9 +6,8 @@
 pub(crate) mod tests;
 mod words;
 
-pub(crate) use self::words::DEFAULT_BUSY_MS;
 #[doc(hidden)]
-pub use self::words::{busy_caution, pause_cost};
+pub use self::words::{BUSY_CAUTION, LOW_MS, pause_cost};
 
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;

@@ -10,7 +10,7 @@ use redrill_sim::scenario::Unit;
 use redrill_sim::words::list;
 
 /// TCP waits 200 ms before it sends a lost packet again, and twice as long each further time.
-const LOW_MS: u64 = 1000;
+pub const LOW_MS: u64 = 1000;
 
 /// The default of `--seeds` for the built-in nodes.
 const USUAL_RUNS: usize = 40;
@@ -18,8 +18,9 @@ const USUAL_RUNS: usize = 40;
 /// That of Redis.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
-/// The default of `busy-reply-threshold`. A saved tuning or sweep does not have the setting.
-pub(crate) const DEFAULT_BUSY_MS: u64 = 5000;
+/// What must change with a lower node-timeout. `docs/findings/slow-script.md` has the reason.
+pub const BUSY_CAUTION: &str =
+    "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.";
 
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
@@ -159,10 +160,12 @@ impl Tuning {
             ),
             None => {}
         }
+        // We do not know its threshold, so we assume that it suits today's timeout, or else the default.
         if let Some(new_ms) = self.recommended_ms
             && Some(new_ms) != self.data.current_ms
+            && Some(new_ms) < self.data.current_ms.max(Some(DEFAULT_TIMEOUT_MS))
         {
-            sentences.extend(busy_caution(new_ms, DEFAULT_BUSY_MS).map(str::to_owned));
+            sentences.push(BUSY_CAUTION.to_owned());
         }
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(
@@ -445,14 +448,6 @@ impl Tuning {
         );
         vec![Block::sentence(about), Block::Commands(commands.collect())]
     }
-}
-
-/// What must change with a new, low node-timeout. `docs/findings/slow-script.md` has the reason.
-#[must_use]
-pub fn busy_caution(timeout_ms: u64, busy_ms: u64) -> Option<&'static str> {
-    (timeout_ms / 2 < busy_ms).then_some(
-        "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.",
-    )
 }
 
 /// The cost of a lower node-timeout, for other advisers.

@@ -4,12 +4,11 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
-use redrill_reports::tuning::busy_caution;
+use redrill_reports::tuning::BUSY_CAUTION;
 
 use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
 use crate::advice::change::act::Setting;
-use crate::diagnosis::rules::low_node_timeout::LEAST_TIMEOUT_MS;
 use crate::layout::Layout;
 
 /// Directives that are set together.
@@ -20,6 +19,9 @@ pub(crate) struct TradeOff {
     pub(crate) how: &'static str,
     pub(crate) cautions: Vec<String>,
 }
+
+/// Proposed node-timeouts are multiples of this.
+const STEP_MS: u64 = 1000;
 
 pub(crate) const HIGHER_TIMEOUT: &str = "higher node-timeout";
 
@@ -37,7 +39,7 @@ const FIXED: &[(&str, &str, &str)] = &[
     (
         "appendfsync everysec",
         "Writes reach the disk each second, and no command waits for that.",
-        "A power loss can cost the writes of 2 s.",
+        "A power loss can cost the writes of 2 s, and more if the clock has jumped back (finding clock-jump).",
     ),
     (
         "appendfsync no",
@@ -72,7 +74,7 @@ const FIXED: &[(&str, &str, &str)] = &[
     (
         "cluster-replica-validity-factor 10",
         "A replica with old data may no longer take over.",
-        "A shard stays down if its replicas have only old data.",
+        "A shard stays down if its replicas have only old data. A replica that has just returned from a partition can still take over (finding late-data).",
     ),
     (
         "cluster-allow-replica-migration yes\ncluster-migration-barrier 1",
@@ -195,10 +197,10 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
 
 fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = TradeOff> {
     let now_ms = layout.scenario.config.node_timeout_us() / 1000;
-    let lower_ms = (now_ms / 3).next_multiple_of(LEAST_TIMEOUT_MS).min(now_ms);
-    let higher_ms = (3 * now_ms).next_multiple_of(LEAST_TIMEOUT_MS);
+    let lower_ms = (now_ms / 3).next_multiple_of(STEP_MS).min(now_ms);
+    let higher_ms = (3 * now_ms).next_multiple_of(STEP_MS);
     let tolerant_ms = ((1.5 * longest_ms) as u64)
-        .next_multiple_of(LEAST_TIMEOUT_MS)
+        .next_multiple_of(STEP_MS)
         .max(higher_ms)
         .max(Config::default().node_timeout_us() / 1000);
     let busy = layout.scenario.config.get("busy-reply-threshold");
@@ -215,53 +217,84 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
             } else {
                 ("lower node-timeout", "Detects the failure sooner.")
             };
-            let caution = match busy_ms {
-                Some(busy_ms) if ms < now_ms => busy_caution(ms, busy_ms),
-                Some(_) | None => None,
-            };
+            let is_near_busy = ms < now_ms && busy_ms.is_some_and(|busy_ms| ms / 2 < busy_ms);
             TradeOff {
                 family,
                 how,
                 settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-                cautions: caution.map(str::to_owned).into_iter().collect(),
+                cautions: is_near_busy
+                    .then(|| BUSY_CAUTION.to_owned())
+                    .into_iter()
+                    .collect(),
             }
         })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
-    /// The settings that the first part of a page tells operators to make.
-    fn advised(page: &str) -> Vec<(String, String)> {
-        let advice = page.split("\nAffected:").next().unwrap();
-        let advice = advice
-            .replace("\n- ", " set ")
-            .replace('\n', " ")
-            .to_lowercase();
-        let settings = advice.split("set `").skip(1);
-        let pairs = settings.filter_map(|rest| rest.split_once('`')?.0.split_once(' '));
-        Vec::from_iter(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())))
+    /// Each finding that tells operators about one of our settings, with the value that it warns of.
+    const FINDINGS: [(&str, &str, Option<&str>); 10] = [
+        ("clock-jump", "appendfsync", Some("everysec")),
+        (
+            "datacentre-switch",
+            "cluster-allow-replica-migration",
+            Some("yes"),
+        ),
+        ("dual-channel-exit", "repl-diskless-load", None),
+        (
+            "empty-master-keeps-shard",
+            "cluster-allow-replica-migration",
+            Some("no"),
+        ),
+        ("import-drops-keys", "min-replicas-to-write", Some("1")),
+        ("late-data", "cluster-replica-validity-factor", Some("10")),
+        ("replica-without-data", "appendonly", None),
+        (
+            "replica-without-data",
+            "cluster-allow-replica-migration",
+            Some("yes"),
+        ),
+        ("slots-of-old-keys", "appendonly", None),
+        ("two-majorities", "min-replicas-to-write", Some("0")),
+    ];
+
+    #[test]
+    fn a_setting_that_a_finding_warns_of_names_that_finding() {
+        for (finding, name, value) in FINDINGS {
+            let Some(value) = value else { continue };
+            let setting = format!("{name} {value}");
+            let is_meant = |lines: &str| lines.lines().any(|line| line == setting);
+            let (.., caution) = FIXED.iter().find(|(lines, ..)| is_meant(lines)).unwrap();
+            assert!(
+                caution.contains(&format!("(finding {finding})")),
+                "{setting}"
+            );
+        }
     }
 
     #[test]
-    fn a_setting_against_the_advice_of_a_finding_names_that_finding() {
+    fn that_list_has_each_finding_that_names_one_of_the_settings() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/findings");
-        let mut conflicts = 0;
+        let settings = FIXED.iter().flat_map(|(lines, ..)| lines.lines());
+        let names = settings.filter_map(|line| line.split(' ').next());
+        let mut found = BTreeSet::new();
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();
             let finding = path.file_stem().unwrap().to_str().unwrap();
-            for (name, value) in advised(&std::fs::read_to_string(&path).unwrap()) {
-                for (lines, _, caution) in FIXED {
-                    let mut own = lines.lines().filter_map(|line| line.split_once(' '));
-                    if own.any(|(own, other)| own == name && other != value) {
-                        conflicts += 1;
-                        let wanted = format!("(finding {finding})");
-                        assert!(caution.contains(&wanted), "{lines} lacks {wanted}");
-                    }
-                }
-            }
+            let page = std::fs::read_to_string(&path).unwrap();
+            let Some((advice, _)) = page.split_once("\nAffected:") else {
+                continue;
+            };
+            let own = names
+                .clone()
+                .filter(|name| advice.contains(&format!("`{name}")));
+            found.extend(own.map(|name| format!("{finding} {name}")));
         }
-        assert!(conflicts > 0, "no advice was read");
+        let listed = FINDINGS.map(|(finding, name, _)| format!("{finding} {name}"));
+        assert_eq!(found, listed.into());
     }
 }

@@ -4,17 +4,15 @@
 //! long, and it is then replaced. `redrill tune` shows which pause each timeout tolerates.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
+use redrill_reports::tuning::LOW_MS;
 
 use crate::diagnosis::phrases::warning;
-
-/// Below this, ordinary forks and hiccups of the network replace masters.
-pub(crate) const LEAST_TIMEOUT_MS: u64 = 1000;
 
 /// `value` is that of the setting.
 #[doc(hidden)]
 #[must_use]
 pub fn low_node_timeout(value: &str) -> Option<Diagnostic> {
-    let ms: u64 = value.parse().ok().filter(|ms| *ms < LEAST_TIMEOUT_MS)?;
+    let ms: u64 = value.parse().ok().filter(|ms| *ms < LOW_MS)?;
     let title = format!("cluster-node-timeout {ms} is very low");
     let step = NextStep::new("See which pause each timeout tolerates").command("redrill tune");
     Some(

@@ -13,7 +13,7 @@ use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
-use crate::experiments::tuning::{DEFAULT_BUSY_MS, busy_caution};
+use crate::experiments::tuning::BUSY_CAUTION;
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -43,9 +43,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
-    if let Some(caution) = lower_timeout_ms(sweep).and_then(|ms| busy_caution(ms, DEFAULT_BUSY_MS))
-    {
-        lead.to_do = format!("{} {caution}", lead.to_do);
+    if lowers_timeout(sweep) {
+        lead.to_do = format!("{} {BUSY_CAUTION}", lead.to_do);
     }
     let configurations = sweep.data.configurations.iter();
     let all = counted(configurations.len() as u64, "configuration");
@@ -70,12 +69,12 @@ pub fn answer(sweep: &Sweep) -> Lead {
     lead
 }
 
-/// That of the chosen configuration, if the drill has a higher one.
-fn lower_timeout_ms(sweep: &Sweep) -> Option<u64> {
-    let (all_ms, own_ms) = node_timeouts(&sweep.data)?;
-    let chosen = sweep.advice.chosen?;
-    let is_new = sweep.data.current != Some(chosen);
-    (is_new && all_ms[chosen] < own_ms).then_some(all_ms[chosen] as u64)
+fn lowers_timeout(sweep: &Sweep) -> bool {
+    let (Some((all_ms, own_ms)), Some(chosen)) = (node_timeouts(&sweep.data), sweep.advice.chosen)
+    else {
+        return false;
+    };
+    sweep.data.current != Some(chosen) && all_ms[chosen] < own_ms
 }
 
 /// [`answer`] for the terminal.

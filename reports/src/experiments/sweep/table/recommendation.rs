@@ -316,6 +316,7 @@ impl Page<'_> {
                 "  No other value did better than {names} in {delay} p95 or {rate}.{}",
                 chance(self.has_clearly_least_delay(*only) && self.has_clearly_least_rate(*only))
             ),
+            (_, false) if self.sweep.has_drift() => return,
             (_, false) => format!(
                 "  By the estimates, the best trade-offs between {delay} p95 and {rate} are: {names}."
             ),
