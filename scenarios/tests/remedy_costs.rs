@@ -45,12 +45,22 @@ fn draw(seed: u64, factor: f64) -> String {
         "config.save = '5 1'",
         "cluster.replicas-per-master = 2",
     ];
-    format!(
-        "duration = '{}ms'\nconfig.cluster-node-timeout = {timeout_ms}\nworkload.clients = {{ count = 2, rate = '20/s' }}\n{}
-        step = [{{ at = '1s', {} = '{lasts_ms}ms' }}]",
-        lasts_ms + f64::from(4000 + 2 * timeout_ms),
+    let (setting, fault) = (
         settings.choose(&mut dice).unwrap(),
         faults.choose(&mut dice).unwrap(),
+    );
+    let (step, duration_ms) = match fault.strip_suffix(", for") {
+        Some(open) if !open.starts_with("stall") && dice.random_bool(0.3) => {
+            (open.to_owned(), lasts_ms + 1000.0)
+        }
+        _ => (
+            format!("{fault} = '{lasts_ms}ms'"),
+            lasts_ms + f64::from(4000 + 2 * timeout_ms),
+        ),
+    };
+    format!(
+        "duration = '{duration_ms}ms'\nconfig.cluster-node-timeout = {timeout_ms}\nworkload.clients = {{ count = 2, rate = '20/s' }}\n{setting}
+        step = [{{ at = '1s', {step} }}]"
     )
 }
 

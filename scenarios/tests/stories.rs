@@ -299,7 +299,8 @@ fn a_remedy_has_its_price_and_its_overrides_give_its_figures() {
     };
     let [wait, timeout] = ["clients use WAIT 1", "cluster-node-timeout 1000"].map(price);
     assert!(
-        wait.contains("If replica r1 is killed, writes stop") && !wait.contains("A pause of"),
+        wait.contains("If replica r1 is killed, writes then stop until")
+            && !wait.contains("A pause of"),
         "{found}"
     );
     assert!(
@@ -333,9 +334,9 @@ fn a_remedy_has_its_price_and_its_overrides_give_its_figures() {
 fn a_remedy_is_the_first_answer_of_an_operator_and_holds_beyond_its_drill() {
     for (keys, advised, objection) in [
         (
-            "step = [{ at = '2s', stall = 'm1', for = '6s' }]",
+            "step = [{ at = '2s', stall = 'm1', for = '8s' }]",
             "cluster-node-timeout 9000",
-            None,
+            Some("cluster-node-timeout 1000 gets the master replaced"),
         ),
         (
             "step = [{ at = '2s', crash = 'm1', how = 'shutdown' }]",
@@ -343,18 +344,32 @@ fn a_remedy_is_the_first_answer_of_an_operator_and_holds_beyond_its_drill() {
             None,
         ),
         (
+            "step = [{ at = '2s', restart = ['master-of:slot:0'] }]",
+            "CLUSTER FAILOVER before the stop",
+            None,
+        ),
+        (
+            "step = [{ each = 'masters', then = '4s', restart = 'each' }]",
+            "CLUSTER FAILOVER before the stop",
+            None,
+        ),
+        (
+            "step = [{ at = '7s', partition = [['m1', 'c1'], 'rest'] }]",
+            "WAIT",
+            Some("cluster-node-timeout 9000 only outlasts"),
+        ),
+        (
             "config.appendonly = 'yes'\nstep = [{ at = '1s', fill-disk = 'm1' }]",
             "free disk space",
             Some("appendfsync always helps only because a node then exits"),
         ),
     ] {
-        let drill = drill(keys).set("duration=22s").unwrap();
-        let found = drill
-            .set("workload.clients.rate=10/s")
-            .unwrap()
-            .what_helps()
-            .unwrap();
+        let duration = if keys.contains("partition") { 14 } else { 22 };
+        let drill = drill(keys).set(&format!("duration={duration}s")).unwrap();
+        let found = drill.what_helps().unwrap();
         assert!(titles(&found).concat().contains(advised), "{found}");
+        let names_restart = one_line(&found).contains("restarted after 7 s is no longer replaced");
+        assert_eq!(names_restart, advised.ends_with("9000"), "{found}");
         match objection {
             Some(words) => assert!(found.not_advised.concat().contains(words), "{found}"),
             None => assert!(found.not_advised.is_empty(), "{found}"),

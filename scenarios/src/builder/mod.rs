@@ -577,6 +577,10 @@ impl Drill {
         drill::resolved(&self.file.shown, &self.file.text, &self.overrides)
     }
 
+    pub(crate) fn written_steps(&self) -> Vec<toml::Value> {
+        drill::written_steps(&self.file.shown, &self.file.text, &self.overrides)
+    }
+
     /// Runs all seeds. If the drill fails, the report and the drill of its worst run are written to a folder in `target/redrill`.
     ///
     /// The environment variable `REDRILL_SEED` selects a single seed.

@@ -57,7 +57,7 @@ pub(crate) use directives::is_simulated;
 pub(crate) use file::DrillFile;
 use read::{Context, FromNode};
 pub use resolved::named_files;
-pub(crate) use resolved::resolved;
+pub(crate) use resolved::{resolved, written_steps};
 pub(crate) use source::Sources;
 use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, Find, SweepTable};

@@ -17,6 +17,18 @@ pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::T
     table(&root, folder)
 }
 
+/// The steps with the numbers that an override names: `each` is not expanded.
+pub(crate) fn written_steps(shown: &str, text: &str, overrides: &[String]) -> Vec<toml::Value> {
+    let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
+    let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
+    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
+    super::assembly::with_overrides(&mut root, overrides, folder, &mut sources, &mut diagnostics);
+    match table(&root, folder).remove("step") {
+        Some(toml::Value::Array(steps)) => steps,
+        Some(_) | None => Vec::new(),
+    }
+}
+
 /// The keys of `[weather]` that name a file or a folder.
 const RECORDINGS: [&str; 3] = ["trace", "rtt-trace", "records"];
 

@@ -14,14 +14,11 @@ pub use self::harm::Harm;
 #[doc(hidden)]
 pub use self::harm::Reduction;
 #[doc(hidden)]
-pub use self::objections::{Neighbour, Objection};
+pub use self::objections::{Neighbour, Objection, restart_loss};
 use crate::results::measures::Value;
 use crate::results::summary::command_line;
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, counted, labelled};
-
-/// Without details, further prices that lose no data are only counted.
-const MOST_PRICES: usize = 1;
 
 /// The table has them only if a remedy reduces them.
 const FURTHER_COLUMNS: [(Harm, &str); 3] = [
@@ -143,15 +140,24 @@ impl Remedies {
         list(&each.collect::<Vec<_>>())
     }
 
-    /// Those in lost data, and the others. Each is a sentence.
+    /// Sentences: all about lost data, the worst price in other failures, and what gets worse in the drill. Then those that
+    /// can be folded.
     pub(crate) fn prices(&self, remedy: &Remedy) -> [Vec<String>; 2] {
-        let mut others = remedy.prices.clone();
-        others.retain(|price| !remedy.losses.contains(price));
-        [(true, remedy.losses.clone()), (false, others)].map(|(is_loss, elsewhere)| {
-            let mut harms = remedy.increases.clone();
-            harms.retain(|harm| (*harm == Harm::LostWrites) == is_loss);
-            [self.increases(remedy, harms), elsewhere].concat()
-        })
+        let (lost, others) = remedy
+            .increases
+            .iter()
+            .partition(|harm| **harm == Harm::LostWrites);
+        let elsewhere = remedy.prices.iter();
+        let mut elsewhere = elsewhere
+            .filter(|price| !remedy.losses.contains(price))
+            .cloned();
+        let shown = [
+            self.increases(remedy, lost),
+            remedy.losses.clone(),
+            elsewhere.next().into_iter().collect(),
+            self.increases(remedy, others),
+        ];
+        [shown.concat(), elsewhere.collect()]
     }
 
     /// A harm that has become a lower bound is a cost too.
@@ -206,6 +212,8 @@ impl Remedies {
             } else {
                 outage
             };
+            let at_least = stop.at_least || outage.at_least;
+            let stop = Value { at_least, ..stop };
             let mut cells = vec![
                 title,
                 Harm::OutageMs.words(stop),
@@ -218,24 +226,16 @@ impl Remedies {
     }
 
     fn lines_of(&self, number: u32, remedy: &Remedy, has_details: bool) -> String {
-        let [losses, mut others] = self.prices(remedy);
-        let shown = if has_details { usize::MAX } else { MOST_PRICES };
-        let more = others.len().saturating_sub(shown);
-        others.truncate(shown);
-        let rest = (more > 0).then(|| {
-            format!(
-                "--details has {} without lost data.",
-                counted(more as u64, "more cost")
-            )
-        });
-        let costs = [
-            losses,
-            others,
-            remedy.cautions.clone(),
-            Vec::from_iter(rest),
-        ]
-        .concat()
-        .join(" ");
+        let [mut costs, mut folded] = self.prices(remedy);
+        if has_details {
+            costs.append(&mut folded);
+        }
+        costs.extend_from_slice(&remedy.cautions);
+        if !folded.is_empty() {
+            let more = counted(folded.len() as u64, "more cost");
+            costs.push(format!("--details has {more} without lost data."));
+        }
+        let costs = costs.join(" ");
         let costs = if costs.is_empty() {
             "The runs showed none."
         } else {

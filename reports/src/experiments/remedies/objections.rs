@@ -18,6 +18,8 @@ pub enum Neighbour {
 pub enum Objection {
     Outlasts([f64; 2]),
     Exits,
+    /// It gets a master replaced after a shorter pause too.
+    ReplacesSooner,
     LosesMore(Neighbour, [f64; 2]),
 }
 
@@ -32,6 +34,16 @@ impl Neighbour {
         let [before, after] = means.map(|mean| Harm::LostWrites.words(Value::exact(mean)));
         format!("{condition}, lost writes rise from {before} to {after}.")
     }
+}
+
+/// The cost of a higher node-timeout.
+#[doc(hidden)]
+#[must_use]
+pub fn restart_loss(after_us: u64) -> String {
+    format!(
+        "A master that is killed and restarted after {} s is no longer replaced, so its shard loses all that was not on its disk.",
+        after_us / 1_000_000
+    )
 }
 
 impl Objection {
@@ -49,6 +61,9 @@ impl Objection {
             }
             Self::Exits => format!(
                 "{title} helps only because a node then exits. If a supervisor restarts that node, it does not help."
+            ),
+            Self::ReplacesSooner => format!(
+                "{title} gets the master replaced even if the fault lasts only a third as long."
             ),
             Self::LosesMore(neighbour, means) => {
                 format!(

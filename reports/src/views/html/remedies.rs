@@ -4,9 +4,6 @@ use maud::html;
 
 use crate::experiments::remedies::Remedies;
 
-/// Further prices that lose no data are folded.
-const SHOWN: usize = 1;
-
 /// HTML. Each button has the index of its remedy.
 #[must_use]
 pub fn remedies(found: &Remedies) -> String {
@@ -16,9 +13,9 @@ pub fn remedies(found: &Remedies) -> String {
                 button type="button" data-remedy=(index) aria-label={ "Try " (remedy.title) } { "Try" }
                 b { (remedy.title) }
                 p.valid { (remedy.how) " It cuts " (found.changes(remedy, &remedy.reduces)) "." }
-                @let [losses, prices] = found.prices(remedy);
-                p.note { "Cost:" @for sentence in losses.iter().chain(prices.iter().take(SHOWN)).chain(&remedy.cautions) { " " (sentence) } }
-                @if let Some(more @ [_, ..]) = prices.get(SHOWN..) {
+                @let [prices, more] = found.prices(remedy);
+                p.note { "Cost:" @for sentence in prices.iter().chain(&remedy.cautions) { " " (sentence) } }
+                @if !more.is_empty() {
                     details.note { summary { (more.len()) " more in other failures" } (more.join(" ")) }
                 }
             }

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::AtomicBool;
 
-use redrill_reports::rehearsal::Effect;
+use redrill_reports::rehearsal::{Effect, Stop};
 use redrill_reports::remedies::Harm;
 use tiny_sort::stable::sort_by_key;
 
@@ -64,7 +64,10 @@ impl<'a> Prices<'a> {
                 .iter()
                 .find(|(old, _)| old.stands_for(failure.subject()))?;
             let clear = before.with_clear_differences_of(*effect);
-            let worse = clear.worse_than(*before);
+            let mut worse = clear.worse_than(*before);
+            if let (Stop::Ends { .. }, Stop::UntilItReturns) = (before.stop, clear.stop) {
+                worse[0] = "writes then stop until it is back".to_owned();
+            }
             let only_loss = Effect {
                 stop: before.stop,
                 ..clear

@@ -33,14 +33,26 @@ pub(super) fn assemble(
     sources: &mut Sources,
     diagnostics: &mut Diagnostics,
 ) -> Option<String> {
+    let cluster = with_overrides(root, overrides, folder, sources, diagnostics);
+    if !validate::has_long_lists(root, &mut Diagnostics::default()) {
+        turns::expand(root, sources, diagnostics);
+    }
+    cluster
+}
+
+/// The first part of [`assemble`]. Steps with `each` stay as they are.
+pub(super) fn with_overrides(
+    root: &mut Table,
+    overrides: &[String],
+    folder: &Path,
+    sources: &mut Sources,
+    diagnostics: &mut Diagnostics,
+) -> Option<String> {
     let names_cluster = |it: &&String| it.split('=').next().map(str::trim) == Some(ON_CLUSTER);
     let (first, others): (Vec<_>, Vec<_>) = overrides.iter().partition(names_cluster);
     apply(root, &first, sources, diagnostics);
     let cluster = on_cluster::merge(root, folder, sources, diagnostics);
     apply(root, &others, sources, diagnostics);
-    if !validate::has_long_lists(root, &mut Diagnostics::default()) {
-        turns::expand(root, sources, diagnostics);
-    }
     cluster
 }
 

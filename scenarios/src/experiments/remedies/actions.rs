@@ -1,10 +1,13 @@
 //! What an operator would do first: a failover before a planned stop, and one or free space for a full disk.
 
-use toml::{Table, Value};
+use redrill_sim::scenario::Cluster;
+use toml::Value;
 
-use super::neighbours::time_us;
+use super::hits::Hits;
+use super::other_lengths::time_us;
 use super::proposals::Proposal;
 use crate::advice::change::durations::seconds;
+use crate::builder::Drill;
 
 /// A failover on request takes much less.
 const HEAD_START_US: u64 = 1_000_000;
@@ -15,11 +18,10 @@ const REACTION_US: u64 = 10_000_000;
 const HANDOVER: &str =
     "The replica takes over while its master still runs, so nobody waits for a timeout.";
 
-pub(super) fn all(keys: &Table) -> Vec<Proposal> {
-    let steps = keys.get("step").and_then(Value::as_array);
-    let steps = steps.map_or(&[][..], Vec::as_slice);
+pub(super) fn all(drill: &Drill, hits: &Hits) -> Vec<Proposal> {
+    let (keys, steps) = (drill.keys(), &drill.written_steps());
     let all = [
-        before_stops(steps),
+        before_stops(steps, &drill.scenario().cluster, hits),
         keys.get("supervisor")
             .and_then(Value::as_table)
             .map(|_| pre_stop()),
@@ -29,22 +31,65 @@ pub(super) fn all(keys: &Table) -> Vec<Proposal> {
     all.into_iter().flatten().collect()
 }
 
-fn before_stops(steps: &[Value]) -> Option<Proposal> {
-    let failovers = steps.iter().filter_map(|step| {
-        let is_planned = step.get("how").and_then(Value::as_str) == Some("shutdown");
-        let master = step.get(if is_planned { "crash" } else { "restart" })?;
-        Some((
-            time_us(step, "at")?.checked_sub(HEAD_START_US)?,
-            master.as_str()?,
-        ))
-    });
+fn before_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Option<Proposal> {
+    // With a loop, the steps of a run are not those of the file.
+    let has_loop = steps.iter().any(|step| step.get("each").is_some());
+    let set = if has_loop {
+        within_last_loop(steps)
+    } else {
+        before_single_stops(steps, cluster, hits)
+    };
     Some(Proposal::new(
         "handover",
         "CLUSTER FAILOVER before the stop".to_owned(),
         HANDOVER,
-        with_failovers(steps, failovers)?,
+        set?,
         "It needs a replica that is in sync. Wait until that has taken over.",
     ))
+}
+
+/// The key that has the nodes, if the step is a planned stop.
+fn stopped(step: &Value) -> Option<&'static str> {
+    let is_shutdown = step.get("how").and_then(Value::as_str) == Some("shutdown");
+    let key = if is_shutdown { "crash" } else { "restart" };
+    step.get(key).map(|_| key)
+}
+
+fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Option<Vec<String>> {
+    let (mut failovers, mut pinned) = (Vec::new(), Vec::new());
+    for (index, step) in steps.iter().enumerate() {
+        let at_us = time_us(step, "at").and_then(|us| us.checked_sub(HEAD_START_US));
+        let (Some(key), Some(at_us)) = (stopped(step), at_us) else {
+            continue;
+        };
+        let name = |node: usize| cluster.nodes[node].name.as_str();
+        let victims: Vec<usize> = hits.victims_of(index).collect();
+        let masters = cluster.masters().filter(|node| victims.contains(node));
+        failovers.extend(masters.map(|master| (at_us, name(master))));
+        // A selector by role would hit the new master.
+        if step[key].to_string().contains("master") {
+            let names: Vec<&str> = victims.into_iter().map(name).collect();
+            pinned.push(format!("step.{}.{key}={}", index + 1, Value::from(names)));
+        }
+    }
+    Some([with_failovers(steps, failovers.into_iter())?, pinned].concat())
+}
+
+/// An override can add a step only at the end. So the failover takes the place of the stop, which follows it.
+fn within_last_loop(steps: &[Value]) -> Option<Vec<String>> {
+    let last = steps.last()?;
+    if last.get(stopped(last)?)?.as_str()? != "each" || last.get("each")?.as_str()? != "masters" {
+        return None;
+    }
+    let mut stop = last.as_table()?.clone();
+    let then = stop.insert("then".to_owned(), seconds(HEAD_START_US).into())?;
+    let number = steps.len();
+    Some(vec![
+        format!(
+            "step.{number}={{ each = \"masters\", then = {then}, run = \"CLUSTER FAILOVER\", on = \"one:replica-of:each\" }}"
+        ),
+        format!("step.{}={}", number + 1, Value::from(stop)),
+    ])
 }
 
 fn pre_stop() -> Proposal {

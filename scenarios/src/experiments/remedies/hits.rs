@@ -80,6 +80,14 @@ impl Hits {
         })
     }
 
+    /// `step` is an index.
+    pub(super) fn victims_of(&self, step: usize) -> impl Iterator<Item = usize> {
+        let hit = u16::try_from(step)
+            .ok()
+            .and_then(|step| self.by_step.get(&step));
+        hit.into_iter().flat_map(|hit| hit.victims.iter().copied())
+    }
+
     fn faults(&self) -> impl Iterator<Item = (&u16, &Hit)> {
         self.by_step.iter().filter(|(_, hit)| !hit.is_command)
     }

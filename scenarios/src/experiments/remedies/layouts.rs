@@ -3,7 +3,7 @@
 use toml::Value;
 
 use super::hits::Hits;
-use super::proposals::Proposal;
+use super::proposals::{MORE_REPLICAS, Proposal};
 use crate::advice::rules::placement;
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, with_spare};
@@ -28,7 +28,7 @@ pub(super) fn all(layout: &Layout, hits: &Hits) -> Vec<Proposal> {
     let mut all: Vec<_> = more
         .map(|set| {
             Proposal::new(
-                "replicas",
+                MORE_REPLICAS,
                 "one more replica for each master".to_owned(),
                 "Another replica is left to take over, or to hold the writes.",
                 set,

@@ -7,6 +7,7 @@ mod actions;
 mod hits;
 mod layouts;
 mod neighbours;
+mod other_lengths;
 mod proposals;
 mod runner;
 mod variant;
@@ -145,7 +146,7 @@ impl Search<'_> {
         let (scenario, keys) = (self.drill.scenario(), self.drill.keys());
         let runs = &self.before.summaries;
         let all = [
-            actions::all(&keys),
+            actions::all(self.drill, &self.before.hits[0]),
             proposals::of_settings(&layout, &keys, runs),
             proposals::of_clients(scenario, &keys, runs),
             layouts::all(&layout, &self.before.hits[0]),
@@ -290,11 +291,7 @@ impl Search<'_> {
         let Price { losses, others } = prices
             .of(&setup(&variant.drill)?)
             .map_err(NoAnswer::Costs)?;
-        let of_neighbours = finding
-            .losses
-            .iter()
-            .map(|(neighbour, means)| neighbour.loss(*means));
-        remedy.losses = of_neighbours.chain(losses).collect();
+        remedy.losses = [&finding.losses[..], &losses].concat();
         remedy.prices.clone_from(&remedy.losses);
         remedy.prices.extend(self.pause(&variant.drill)?);
         remedy.prices.extend(others);

@@ -3,10 +3,11 @@
 
 use std::ops::Range;
 
-use redrill_reports::remedies::{Harm, Neighbour, Objection};
+use redrill_reports::remedies::{Harm, Neighbour, Objection, restart_loss};
 use redrill_reports::summary::RunSummary;
-use toml::Value;
 
+use super::other_lengths::scaled;
+use super::proposals::LONGER_CLIENT_TIMEOUT;
 use super::runner::{NoAnswer, Runner};
 use super::variant::{Runs, Variant};
 use crate::advice::change::durations::seconds;
@@ -15,8 +16,8 @@ use crate::builder::Drill;
 
 const SEEDS: u64 = 4;
 
-/// The keys of a step that say how long its fault lasts.
-const LENGTHS: [&str; 2] = ["for", "restart-after"];
+/// A replica has won this long after its master was marked FAIL.
+const ELECTION_US: u64 = 2_000_000;
 
 pub(super) struct Neighbours<'a> {
     drill: &'a Drill,
@@ -36,8 +37,8 @@ struct Pair {
 /// What the neighbours show about a change.
 pub(super) struct Finding {
     pub(super) objection: Option<Objection>,
-    /// Where it loses more writes, with their means before and after.
-    pub(super) losses: Vec<(Neighbour, [f64; 2])>,
+    /// Where it loses more writes, as sentences.
+    pub(super) losses: Vec<String>,
 }
 
 impl<'a> Neighbours<'a> {
@@ -60,16 +61,39 @@ impl<'a> Neighbours<'a> {
         for neighbour in all {
             pairs.extend(self.pair(neighbour, variant)?);
         }
-        let losses = pairs
-            .iter()
-            .filter(|pair| loses_more(&pair.before, &pair.after))
-            .map(|pair| (pair.neighbour, pair.lost()))
-            .collect();
         let objection = pairs
             .iter()
             .find_map(|pair| pair.objection(variant, before))
             .or_else(|| worse_loss(&pairs, before));
+        let mut losses = Vec::new();
+        if objection.is_none() && variant.proposal.family == HIGHER_TIMEOUT {
+            losses.extend(self.loss_by_restart(variant)?);
+        }
+        let losing = pairs
+            .iter()
+            .filter(|pair| loses_more(&pair.before, &pair.after));
+        losses.extend(losing.map(|pair| pair.neighbour.loss(pair.lost())));
         Ok(Finding { objection, losses })
+    }
+
+    /// Of a master that returns just after today's failover. It is another fault, so it is only a cost.
+    fn loss_by_restart(&self, variant: &Variant) -> Result<Option<String>, NoAnswer> {
+        let timeout_us = self.drill.scenario().config.node_timeout_us();
+        let after_us = (timeout_us * 3 / 2 + ELECTION_US).next_multiple_of(1_000_000);
+        let set = [
+            format!(
+                "step=[{{ at = '3s', crash = 'master-of:slot:0', restart-after = '{}' }}]",
+                seconds(after_us)
+            ),
+            format!("duration={}", seconds(after_us + 10_000_000)),
+        ];
+        let [Ok(unchanged), Ok(changed)] =
+            [self.drill, &variant.drill].map(|drill| drill.with_changes(&set))
+        else {
+            return Ok(None);
+        };
+        let is_worse = loses_more(&self.run(&unchanged)?, &self.run(&changed)?);
+        Ok(is_worse.then(|| restart_loss(after_us)))
     }
 
     /// `None` if the drill has no such neighbour.
@@ -77,7 +101,11 @@ impl<'a> Neighbours<'a> {
         let Some(set) = overrides(self.drill, neighbour) else {
             return Ok(None);
         };
-        let both = [self.drill, &variant.drill].map(|drill| drill.with_changes(&set));
+        // A remedy can end the fault, so it comes last.
+        let own = variant.proposal.set.iter();
+        let own = own.filter(|change| !change.starts_with("duration="));
+        let with_own = set.iter().chain(own).cloned().collect();
+        let both = [set, with_own].map(|set| self.drill.with_changes(&set));
         let [Ok(unchanged), Ok(changed)] = both else {
             return Ok(None);
         };
@@ -112,17 +140,23 @@ impl Pair {
     /// If the change helps in the drill for a reason that this neighbour takes away.
     fn objection(&self, variant: &Variant, before: &Runs) -> Option<Objection> {
         let reduced = variant.certain_reductions(before);
-        let still_helps = |harm: &Harm| harm.reduction(&self.before, &self.after).is_some();
+        let here = variant.proposal.reductions(&self.before, &self.after);
+        let still_helps = here.iter().any(|(harm, _)| reduced.contains(harm));
         match self.neighbour {
-            Neighbour::Shorter => None,
+            Neighbour::Shorter => {
+                let more = Harm::FailoversWithoutCrash.increase(&self.before, &self.after);
+                let mut runs = before.summaries.iter();
+                let has_paused = runs.any(|run| Harm::FailoversWithoutCrash.is_in(run));
+                (has_paused && more.is_some()).then_some(Objection::ReplacesSooner)
+            }
             // A master that only pauses is best waited for.
             Neighbour::Longer => {
-                let outlasts = variant.proposal.family == HIGHER_TIMEOUT
-                    && !reduced.contains(&Harm::FailoversWithoutCrash)
-                    && !reduced.iter().any(still_helps);
-                outlasts.then(|| Objection::Outlasts(self.lost()))
+                let waits = [HIGHER_TIMEOUT, LONGER_CLIENT_TIMEOUT]
+                    .contains(&variant.proposal.family)
+                    && !reduced.contains(&Harm::FailoversWithoutCrash);
+                (waits && !still_helps).then(|| Objection::Outlasts(self.lost()))
             }
-            Neighbour::Supervised => (!reduced.iter().any(still_helps)).then_some(Objection::Exits),
+            Neighbour::Supervised => (!still_helps).then_some(Objection::Exits),
         }
     }
 }
@@ -150,35 +184,13 @@ fn worse_loss(pairs: &[Pair], before: &Runs) -> Option<Objection> {
 }
 
 fn overrides(drill: &Drill, neighbour: Neighbour) -> Option<Vec<String>> {
-    let keys = drill.keys();
-    let scaled: fn(u64) -> u64 = match neighbour {
-        Neighbour::Shorter => |us| (us / 3).next_multiple_of(1000),
-        Neighbour::Longer => |us| us.saturating_mul(3),
-        Neighbour::Supervised => {
-            return (!keys.contains_key("supervisor"))
-                .then(|| vec!["supervisor.kind=process".to_owned()]);
-        }
-    };
-    let steps = keys.get("step").and_then(Value::as_array)?;
-    let (mut set, mut added_us) = (Vec::new(), 0);
-    for (number, step) in (1..).zip(steps) {
-        for key in LENGTHS {
-            let Some(us) = time_us(step, key) else {
-                continue;
-            };
-            set.push(format!("step.{number}.{key}={}", seconds(scaled(us))));
-            added_us = scaled(us).saturating_sub(us).max(added_us);
-        }
+    match neighbour {
+        Neighbour::Shorter => scaled(drill, |us| (us / 3).next_multiple_of(1000)),
+        Neighbour::Longer => scaled(drill, |us| us.saturating_mul(3)),
+        Neighbour::Supervised if drill.keys().contains_key("supervisor") => None,
+        Neighbour::Supervised => Some(vec![
+            "supervisor.kind=process".to_owned(),
+            format!("duration={}", seconds(drill.scenario().duration_us)),
+        ]),
     }
-    let duration = format!(
-        "duration={}",
-        seconds(drill.scenario().duration_us + added_us)
-    );
-    (!set.is_empty()).then(|| [set, vec![duration]].concat())
-}
-
-/// `None` if the step lacks the key, or draws its value.
-pub(super) fn time_us(step: &Value, key: &str) -> Option<u64> {
-    let time = crate::drill::duration(step.get(key)?.as_str()?)?;
-    u64::try_from(time.as_micros()).ok()
 }

@@ -1,7 +1,7 @@
 //! The changes to try, as overrides of a drill. So what we print is exactly what ran.
 
 use redrill_node::{Config, Engine};
-use redrill_reports::remedies::Harm;
+use redrill_reports::remedies::{Harm, Reduction};
 use redrill_reports::summary::RunSummary;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::words::list;
@@ -11,6 +11,12 @@ use crate::advice::change::act::Setting;
 use crate::advice::change::durations::seconds;
 use crate::advice::rules::trade_offs::{self, TradeOff};
 use crate::layout::Layout;
+
+pub(super) const MORE_REPLICAS: &str = "replicas";
+
+const NEARLY_ALL: f64 = 0.9;
+
+const MOST_PATIENT_US: u64 = 10_000_000;
 
 pub(super) const LONGER_CLIENT_TIMEOUT: &str = "longer client timeout";
 
@@ -40,6 +46,31 @@ impl Proposal {
             set,
             cautions: vec![caution.to_owned()],
         }
+    }
+
+    /// Both have the same seeds.
+    pub(super) fn reductions(
+        &self,
+        before: &[RunSummary],
+        after: &[RunSummary],
+    ) -> Vec<(Harm, Reduction)> {
+        let of = |harm: Harm| harm.reduction(before, after);
+        let counts = |harm: &Harm| {
+            if *harm == Harm::OutageMs {
+                // It is not shorter while clients cannot write for as long.
+                of(Harm::WriteGapMs).is_some()
+                    || !after.iter().any(|run| Harm::WriteGapMs.is_in(run))
+            } else if *harm == Harm::FailedOperations {
+                // A client that waits sends fewer commands, so fewer fail.
+                self.family != LONGER_CLIENT_TIMEOUT
+                    || of(*harm).is_some_and(|less| less.share >= NEARLY_ALL)
+            } else {
+                // A further replica only delays the election a little, and a pause can end in that time.
+                *harm != Harm::FailoversWithoutCrash || self.family != MORE_REPLICAS
+            }
+        };
+        let harms = Harm::ALL.into_iter().filter(counts);
+        harms.filter_map(|harm| Some((harm, of(harm)?))).collect()
     }
 }
 
@@ -144,11 +175,12 @@ pub(super) fn of_clients(scenario: &Scenario, keys: &Table, runs: &[RunSummary])
         .fold(0.0, f64::max);
     let patient_us = ((outage_ms * 1200.0) as u64)
         .next_multiple_of(1_000_000)
-        .min(10_000_000);
+        .min(MOST_PATIENT_US);
     let timeouts_us = [
         (timeout_us / 4).clamp(1000, 1_000_000),
         4 * timeout_us,
         patient_us.max(4 * timeout_us),
+        MOST_PATIENT_US.max(4 * timeout_us),
     ];
     all.extend(timeouts_us.map(|new_us| client_timeout(keys, timeout_us, new_us)));
     if workload.refresh_interval_us > Some(1_000_000) {

@@ -4,7 +4,7 @@ use redrill_reports::remedies::{Harm, Reduction};
 use redrill_reports::summary::RunSummary;
 
 use super::hits::Hits;
-use super::proposals::{LONGER_CLIENT_TIMEOUT, Proposal};
+use super::proposals::Proposal;
 use super::runner::NoAnswer;
 use crate::advice::change::durations::seconds;
 use crate::advice::rehearsal::prices::Setup;
@@ -100,25 +100,9 @@ impl Variant {
                 .all(|(new, old)| new.include(old))
     }
 
-    /// An outage is not shorter while clients cannot write for as long.
-    pub(super) fn reductions(&self, before: &Runs) -> impl Iterator<Item = (Harm, Reduction)> {
-        let of = |harm: Harm| harm.reduction(&before.summaries, &self.runs.summaries);
-        let mut runs = self.runs.summaries.iter();
-        let has_same_gap =
-            of(Harm::WriteGapMs).is_none() && runs.any(|run| Harm::WriteGapMs.is_in(run));
-        let harms = Harm::ALL
-            .into_iter()
-            .filter(move |harm| !(has_same_gap && *harm == Harm::OutageMs));
-        // A client that waits sends fewer commands, so fewer fail. That helps only if it outwaits the outage.
-        let only_waits = self.proposal.family == LONGER_CLIENT_TIMEOUT
-            && self
-                .runs
-                .summaries
-                .iter()
-                .any(|run| Harm::FailedOperations.is_in(run));
-        harms
-            .filter(move |harm| !(only_waits && *harm == Harm::FailedOperations))
-            .filter_map(move |harm| Some((harm, of(harm)?)))
+    fn reductions(&self, before: &Runs) -> impl Iterator<Item = (Harm, Reduction)> {
+        let [before, after] = [&before.summaries, &self.runs.summaries];
+        self.proposal.reductions(before, after).into_iter()
     }
 
     pub(super) fn certain_reductions(&self, before: &Runs) -> Vec<Harm> {
