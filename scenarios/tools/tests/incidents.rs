@@ -826,10 +826,11 @@ fn logs_without_a_cluster_are_named() {
 
 #[test]
 fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_once() {
-    let said = |replaced_s: f64, slowlog: &str| {
+    let with_last_line = |replaced_s: f64, slowlog: &str, line: &str| {
         let folder = tempfile::tempdir().unwrap();
         let old = format!(
             "1 M Node configuration loaded, I'm ID1\n1 M Ready to accept connections\n3 M Cluster state changed: ok
+            {replaced_s} M {line}
             {replaced_s} M Configuration change detected. Reconfiguring myself as a replica of ID2"
         );
         let new = format!(
@@ -845,6 +846,17 @@ fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_o
         let incident = explain(&read(&[folder.path().to_owned()]));
         incident.diagnostics[0].title.in_drill()
     };
+    let said = |replaced_s, slowlog: &str| {
+        with_last_line(
+            replaced_s,
+            slowlog,
+            "Connection with replica 192.0.2.2:6379 lost.",
+        )
+    };
+    assert_says(
+        &with_last_line(15.0, "", "DB saved on disk"),
+        "suspect: it saved its data",
+    );
     assert_says(&said(9.95, ""), "was silent for at least the node-timeout");
     assert_says(&said(10.7, ""), "was silent for at least 1.70 s plus");
     // Nor does a short command explain a long silence.

@@ -35,11 +35,7 @@ impl Logs {
     #[doc(hidden)]
     pub fn add_slowlog(&mut self, server: SocketAddr, words: &[String]) {
         let words = Vec::from_iter(words.iter().map(String::as_str));
-        let server = slowlog::Server {
-            ip: Some(server.ip()),
-            port: Some(server.port()),
-        };
-        let commands = slowlog::in_words(server, &words);
+        let commands = slowlog::in_words(server.into(), &words);
         self.input.slow_commands.extend(commands);
     }
 

@@ -20,6 +20,15 @@ pub(crate) struct Server {
     pub(crate) port: Option<u16>,
 }
 
+impl From<SocketAddr> for Server {
+    fn from(address: SocketAddr) -> Self {
+        Self {
+            ip: Some(address.ip()),
+            port: Some(address.port()),
+        }
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct SlowCommand {
     pub(crate) server: Server,

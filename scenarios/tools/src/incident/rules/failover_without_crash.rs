@@ -68,6 +68,25 @@ pub(crate) enum Suspect {
     Network,
 }
 
+/// A command that leaves a line in the log of the master.
+struct Blocker {
+    title: &'static str,
+    reason: &'static str,
+    remedy: &'static str,
+}
+
+const SLOW_SCRIPT: Blocker = Blocker {
+    title: "a slow script blocked it",
+    reason: " It had just reported a slow script.",
+    remedy: "Find the script by the name in that line, and make it shorter",
+};
+
+const SAVE: Blocker = Blocker {
+    title: "suspect: it saved its data in the foreground",
+    reason: " Its main process had just finished a snapshot, as after SAVE or FLUSHALL.",
+    remedy: "Use BGSAVE instead of SAVE",
+};
+
 /// A process that wakes up handles what has arrived within this time, ms.
 const BURST_MS: i64 = 500;
 
@@ -382,7 +401,7 @@ impl Analysis {
         let (mut cause, reason, signs) = match self.stall_in(silence) {
             Some(stall) => {
                 let cause = self.cause_of_stall(codes::FAILOVER_WITHOUT_CRASH, who, &stall);
-                let (reason, signs) = self.stall_evidence(&stall);
+                let (reason, signs) = self.stall_evidence(who, &stall);
                 (cause, format!(" {reason}"), signs)
             }
             None => self.by_own_log(silence),
@@ -409,23 +428,21 @@ impl Analysis {
             silence.beyond_timeout_ms + timeout_ms.unwrap_or(0),
             timeout_ms.is_none(),
         );
-        let script = self.slow_script(silence);
-        let suspect = match silence.suspect {
-            _ if script.is_some() => "a slow script blocked it",
-            Some(Suspect::Process) => "suspect: its process stalled",
-            Some(Suspect::Network) => "suspect: its network",
-            None => "the logs cannot tell a stall from a network fault",
+        let blocker = self.blocker(silence);
+        let suspect = match (blocker, silence.suspect) {
+            (Some((blocker, _)), _) => blocker.title,
+            (None, Some(Suspect::Process)) => "suspect: its process stalled",
+            (None, Some(Suspect::Network)) => "suspect: its network",
+            (None, None) => "the logs cannot tell a stall from a network fault",
         };
-        let words = if silence.is_proved || script.is_some() {
+        let words = if silence.is_proved || blocker.is_some() {
             format!("was silent{long}; {suspect}")
         } else {
             "was replaced although its process lived".to_owned()
         };
         let mut cause = self.problem(codes::FAILOVER_WITHOUT_CRASH, [who], &words);
-        cause.next_steps = match script {
-            Some(_) => vec![NextStep::new(
-                "Find the script by the name in that line, and make it shorter",
-            )],
+        cause.next_steps = match blocker {
+            Some((blocker, _)) => vec![NextStep::new(blocker.remedy)],
             None => deciding_steps(self.name(who), silence.suspect),
         };
         if silence.is_proved {
@@ -433,8 +450,8 @@ impl Analysis {
                 .next_steps
                 .push(tuning_for_silence(silence, timeout_ms));
         }
-        let (reason, sign) = match script {
-            Some(_) => (" It had just reported a slow script.".to_owned(), script),
+        let (reason, sign) = match blocker {
+            Some((blocker, sign)) => (blocker.reason.to_owned(), Some(sign)),
             None => self.reason_for_suspect(silence),
         };
         (cause, reason, Vec::from_iter(sign))
@@ -462,19 +479,36 @@ impl Analysis {
         }
     }
 
-    /// From this line on, a server reads the cluster bus again, and so finds at once that it was replaced.
-    fn slow_script(&self, silence: &Silence) -> Option<Sign> {
+    /// After such a line, a server reads the cluster bus again, and so finds at once that it was replaced.
+    fn blocker(&self, silence: &Silence) -> Option<(&'static Blocker, Sign)> {
         let Silence { back, woke, .. } = *silence;
         let mut burst = self.nodes[back.who]
             .within(woke.at_ms(), back.at_ms())
             .iter();
-        let line = *burst.find(|line| {
-            self.input
+        burst.find_map(|line| {
+            let blocker = if self
+                .input
                 .text(line)
                 .to_lowercase()
                 .contains("slow script detected")
-        })?;
-        Some(Sign { line, ..back })
+            {
+                &SLOW_SCRIPT
+            } else if line.said == Said::Saved
+                && *line == woke.line
+                && silence.suspect != Some(Suspect::Network)
+            {
+                &SAVE
+            } else {
+                return None;
+            };
+            Some((
+                blocker,
+                Sign {
+                    line: *line,
+                    ..back
+                },
+            ))
+        })
     }
 }
 

@@ -29,7 +29,7 @@ impl Analysis {
     }
 
     /// A sentence, and the lines that show it.
-    pub(super) fn stall_evidence(&self, stall: &Stall<'_>) -> (String, Vec<Sign>) {
+    pub(super) fn stall_evidence(&self, who: Who, stall: &Stall<'_>) -> (String, Vec<Sign>) {
         let took = length(stall.took_ms);
         match stall.cause {
             StallCause::Fork {
@@ -53,9 +53,15 @@ impl Analysis {
                     0 => String::new(),
                     _ => format!(" That is if the log has the time zone {}.", zone(zone_ms)),
                 };
+                let own = self.last_address(who);
+                let list = if own.is_some_and(|own| command.server == own.into()) {
+                    "Its SLOWLOG"
+                } else {
+                    "A SLOWLOG that may be its own"
+                };
                 let command = self.command(command);
                 let sentence =
-                    format!("SLOWLOG has {command} at that time, which took {took}.{zone}");
+                    format!("{list} has {command} at that time, which took {took}.{zone}");
                 (sentence, Vec::new())
             }
         }

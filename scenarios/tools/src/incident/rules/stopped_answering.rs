@@ -36,7 +36,7 @@ impl Analysis {
     pub(crate) fn stopped_answering(&self, alike: &[&Down], down: &Down) -> Diagnostic {
         let absence = &down.absence;
         if let Some(stall) = self.stall_of(down) {
-            let (sentence, signs) = self.stall_evidence(&stall);
+            let (sentence, signs) = self.stall_evidence(absence.who, &stall);
             let cause = self.cause_of_stall(codes::STOPPED_ANSWERING, absence.who, &stall);
             return cause.evidence([self.cited(&sentence, &signs)]);
         }

@@ -166,7 +166,7 @@ impl Analysis {
             && !log.running.iter().any(may_follow)
     }
 
-    pub(super) fn last_address(&self, who: Who) -> Option<SocketAddr> {
+    pub(crate) fn last_address(&self, who: Who) -> Option<SocketAddr> {
         let id = self.whole_id(who);
         if let Some(node) = self.listed.iter().find(|node| Some(node.id) == id)
             && let Some(ip) = node.address.ip
