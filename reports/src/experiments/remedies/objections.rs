@@ -12,7 +12,7 @@ pub enum Neighbour {
     Supervised,
 }
 
-/// Why a change that helps in the drill is not advised. Each pair has the lost writes before and after it.
+/// Why a change that helps in the drill is not advised. Each pair of numbers has the lost writes before and after it.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[doc(hidden)]
 pub enum Objection {
@@ -20,6 +20,8 @@ pub enum Objection {
     Exits,
     /// It gets a master replaced after a shorter pause too.
     ReplacesSooner,
+    /// With the outages before and after it.
+    Prolongs([Value; 2]),
     LosesMore(Neighbour, [f64; 2]),
 }
 
@@ -65,6 +67,12 @@ impl Objection {
             Self::ReplacesSooner => format!(
                 "{title} gets the master replaced even if the fault lasts only a third as long."
             ),
+            Self::Prolongs(outages) => {
+                let [before, after] = outages.map(|outage| Harm::OutageMs.words(outage));
+                format!(
+                    "{title} avoids the failover, but raises the outage from {before} to {after}."
+                )
+            }
             Self::LosesMore(neighbour, means) => {
                 format!(
                     "{title} can lose more than today. {}",

@@ -44,7 +44,7 @@ const FIXED: &[(&str, &str, &str)] = &[
     (
         "appendfsync no",
         "No command waits for a slow disk.",
-        "A power loss can cost the writes of 30 s.",
+        "A power loss costs all writes that the kernel has not flushed, usually those of 30 s.",
     ),
     (
         "min-replicas-to-write 1\nmin-replicas-max-lag 2",

@@ -64,6 +64,11 @@ fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Optio
         };
         let name = |node: usize| cluster.nodes[node].name.as_str();
         let victims: Vec<usize> = hits.victims_of(index).collect();
+        // A later fault would then hit a replica, which is no merit of the failover.
+        let mut later = (index + 1..steps.len()).filter(|later| stopped(&steps[*later]).is_none());
+        if later.any(|later| hits.victims_of(later).any(|node| victims.contains(&node))) {
+            return None;
+        }
         let masters = cluster.masters().filter(|node| victims.contains(node));
         failovers.extend(masters.map(|master| (at_us, name(master))));
         // A selector by role would hit the new master.

@@ -85,7 +85,9 @@ impl Hits {
         let hit = u16::try_from(step)
             .ok()
             .and_then(|step| self.by_step.get(&step));
-        hit.into_iter().flat_map(|hit| hit.victims.iter().copied())
+        hit.into_iter()
+            .filter(|hit| !hit.is_command)
+            .flat_map(|hit| hit.victims.iter().copied())
     }
 
     fn faults(&self) -> impl Iterator<Item = (&u16, &Hit)> {

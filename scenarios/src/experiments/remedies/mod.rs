@@ -150,7 +150,7 @@ impl Search<'_> {
             proposals::of_settings(&layout, &keys, runs),
             proposals::of_clients(scenario, &keys, runs),
             layouts::all(&layout, &self.before.hits[0]),
-            proposals::of_engines(scenario),
+            proposals::of_engines(scenario, &self.drill.written_steps()),
         ];
         for proposal in all.concat() {
             if !self.titles().contains(&proposal.title) {

@@ -16,6 +16,9 @@ use crate::builder::Drill;
 
 const SEEDS: u64 = 4;
 
+/// Avoiding one failover is not worth a longer outage.
+const MOST_ADDED_WAIT_MS: f64 = 10_000.0;
+
 /// A replica has won this long after its master was marked FAIL.
 const ELECTION_US: u64 = 2_000_000;
 
@@ -64,7 +67,8 @@ impl<'a> Neighbours<'a> {
         let objection = pairs
             .iter()
             .find_map(|pair| pair.objection(variant, before))
-            .or_else(|| worse_loss(&pairs, before));
+            .or_else(|| worse_loss(&pairs, before))
+            .or_else(|| longer_outage(variant, before));
         let mut losses = Vec::new();
         if objection.is_none() && variant.proposal.family == HIGHER_TIMEOUT {
             losses.extend(self.loss_by_restart(variant)?);
@@ -144,10 +148,11 @@ impl Pair {
         let still_helps = here.iter().any(|(harm, _)| reduced.contains(harm));
         match self.neighbour {
             Neighbour::Shorter => {
-                let more = Harm::FailoversWithoutCrash.increase(&self.before, &self.after);
-                let mut runs = before.summaries.iter();
-                let has_paused = runs.any(|run| Harm::FailoversWithoutCrash.is_in(run));
-                (has_paused && more.is_some()).then_some(Objection::ReplacesSooner)
+                let is_replaced = |run: &RunSummary| Harm::FailoversWithoutCrash.is_in(run);
+                let is_new =
+                    !self.before.iter().any(is_replaced) && self.after.iter().all(is_replaced);
+                (is_new && before.summaries.iter().any(is_replaced))
+                    .then_some(Objection::ReplacesSooner)
             }
             // A master that only pauses is best waited for.
             Neighbour::Longer => {
@@ -159,6 +164,14 @@ impl Pair {
             Neighbour::Supervised => (!still_helps).then_some(Objection::Exits),
         }
     }
+}
+
+/// If a change only avoids the failover of a pause that is too long to wait for.
+fn longer_outage(variant: &Variant, before: &Runs) -> Option<Objection> {
+    let outages = [before, &variant.runs].map(|runs| Harm::means(&runs.summaries)[&Harm::OutageMs]);
+    let [old_ms, new_ms] = outages.map(|outage| outage.value);
+    let only_waits = variant.certain_reductions(before) == [Harm::FailoversWithoutCrash];
+    (only_waits && new_ms > old_ms + MOST_ADDED_WAIT_MS).then_some(Objection::Prolongs(outages))
 }
 
 /// The mean of the runs.

@@ -258,7 +258,11 @@ fn client_timeout(keys: &Table, old_us: u64, new_us: u64) -> Proposal {
 }
 
 /// The newest release of the same product, and then of the other one.
-pub(super) fn of_engines(scenario: &Scenario) -> Vec<Proposal> {
+pub(super) fn of_engines(scenario: &Scenario, steps: &[Value]) -> Vec<Proposal> {
+    // Its upgrade could become a downgrade.
+    if steps.iter().any(|step| step.get("engine").is_some()) {
+        return Vec::new();
+    }
     let is_valkey = scenario.engine.is_valkey();
     let newest = [is_valkey, !is_valkey].map(|wanted| {
         Engine::ALL
