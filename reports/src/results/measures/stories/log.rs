@@ -287,7 +287,7 @@ fn is_rare(event: &Event) -> bool {
             | Event::AddressChanged { .. }
             | Event::Operator { .. }
             | Event::Node {
-                fact: Fact::Fatal { .. } | Fact::FailCleared { .. },
+                fact: Fact::Fatal { .. } | Fact::FailCleared { .. } | Fact::Keyspace { .. },
                 ..
             }
     );

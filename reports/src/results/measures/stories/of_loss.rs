@@ -77,7 +77,9 @@ impl<'a> Loss<'a> {
                 }),
             emptied: self
                 .heir()
-                .filter(|(node, at_us)| self.is_empty(*node, *at_us))
+                .filter(|(node, at_us)| {
+                    self.is_empty(*node, *at_us) || self.has_deleted(*node, *at_us)
+                })
                 .map(|(node, _)| self.history.slots.shard(node)),
         };
         let mut moments = self.faults();
@@ -254,10 +256,35 @@ impl<'a> Loss<'a> {
             && self.log.find(last.at_us, loads_nothing).is_some()
     }
 
+    /// Whether a replica had deleted its data for a sync that had not ended by this time.
+    fn has_deleted(&self, node: NodeNumber, at_us: u64) -> bool {
+        let changes = self
+            .log
+            .rare(Span::new(0, at_us))
+            .filter_map(|(_, record)| {
+                let Event::Node {
+                    node: own,
+                    fact: Fact::Keyspace { why, .. },
+                } = record.event
+                else {
+                    return None;
+                };
+                (own == node && why != KeyspaceChange::Released).then_some(why)
+            });
+        changes.last() == Some(KeyspaceChange::Emptied)
+    }
+
     fn why(&self) -> WhyLost {
         let words = self.first.why.clone();
         match self.first.cause {
             LossCause::Superseded => WhyLost::SplitBrain,
+            LossCause::NotReplicated
+                if self
+                    .heir()
+                    .is_some_and(|(node, at_us)| self.has_deleted(node, at_us)) =>
+            {
+                WhyLost::Other(words)
+            }
             LossCause::NotReplicated => WhyLost::NotReplicated,
             LossCause::Forced => WhyLost::Forced,
             LossCause::NotPersisted => self
