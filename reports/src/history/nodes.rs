@@ -27,7 +27,7 @@ pub(crate) struct Absence {
     /// Whether it ran at the start, but reached no quorum of the masters.
     pub(crate) is_cut_off: bool,
     /// Whether enough masters lost contact with it to mark it FAIL. After a partial cut, it can lack a quorum, and they too.
-    pub(super) is_missed: bool,
+    pub(crate) is_missed: bool,
     /// Whether its process was only stalled, and never ended.
     pub(crate) is_paused: bool,
     /// Its slots at the start, if it was a master.

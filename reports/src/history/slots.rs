@@ -96,6 +96,13 @@ impl Slots {
         self.count(at_us, |claim| claim.shard == shard)
     }
 
+    /// That of its newest claim.
+    pub(crate) fn shard_of_slot(&self, slot: u16, at_us: u64) -> Option<NodeNumber> {
+        let (_, claims) = self.claims.range(..=slot).next_back()?;
+        let present = claims.iter().filter(|claim| claim.span.contains(at_us));
+        Some(present.max_by_key(|claim| claim.config_epoch)?.shard)
+    }
+
     /// The masters with slots. One that was replaced is none of them, even if it has not learned that yet.
     pub(crate) fn owners(&self, at_us: u64) -> BTreeSet<NodeNumber> {
         let newest = self.claims.values().filter_map(|claims| {

@@ -102,18 +102,23 @@ pub(crate) fn is_toml(path: &Path) -> bool {
 
 fn is_node_list(path: &Path) -> bool {
     redrill::read_text(path).is_ok_and(|text| {
-        let keys = text.parse::<toml::Table>();
         // As a drill, an empty file would describe the default cluster, which is healthy.
-        if keys.as_ref().is_ok_and(toml::Table::is_empty) {
-            return true;
-        }
-        let is_drill = text.contains("[[") && text.contains(" = ") || keys.is_ok();
-        let list = RealCluster::parse(&text, "");
-        !is_drill && !matches!(list, Err(ImportError::NoList | ImportError::Configuration))
+        let is_empty = text.parse().is_ok_and(|keys: toml::Table| keys.is_empty());
+        is_empty || is_list_of_nodes(&text)
     })
 }
 
-/// The name of the file follows from its keys, so that a later import leaves the commands of this result intact.
+/// Even a damaged one.
+pub(crate) fn is_list_of_nodes(text: &str) -> bool {
+    let is_drill =
+        text.contains("[[") && text.contains(" = ") || text.parse::<toml::Table>().is_ok();
+    !is_drill
+        && !matches!(
+            RealCluster::parse(text, ""),
+            Err(ImportError::NoList | ImportError::Configuration)
+        )
+}
+
 fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let import = Import::read(source, "imported")?;
     let diagnosis = &import.examined.diagnosis;
@@ -121,8 +126,17 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
         ViewArguments::default().report(&import.screen(out.unwrap_or(Path::new(REPAIR_FOLDER))));
     }
     import.check_start()?;
-    let text = &import.examined.drill.text;
-    let keys: toml::Table = text.parse().or_exit(Exit::InvalidDrill)?;
+    let file = keep(&import.examined.drill.text, out).or_exit(Exit::Usage)?;
+    output::message(&format!("imported the cluster as {}", file.display()));
+    Ok(file)
+}
+
+/// Writes the drill of an import. Its name follows from its keys, so that a later import leaves the commands of this result
+/// intact.
+pub(crate) fn keep(text: &str, out: Option<&Path>) -> Result<PathBuf, String> {
+    let keys = text
+        .parse::<toml::Table>()
+        .map_err(|error| error.to_string())?;
     let name = format!(
         "cluster-{:08x}.toml",
         xxh3_64(keys.to_string().as_bytes()) as u32
@@ -131,8 +145,7 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     // Comments have figures of the moment, such as the lag. With new ones, an interrupted sweep would start again.
     let is_saved = redrill::read_text(&file).is_ok_and(|old| old.parse() == Ok(keys));
     if !is_saved {
-        files::write_text(&file, text).or_exit(Exit::Usage)?;
+        files::write_text(&file, text)?;
     }
-    output::message(&format!("imported the cluster as {}", file.display()));
     Ok(file)
 }

@@ -64,6 +64,13 @@ pub struct Remedy {
     pub cautions: Vec<String>,
 }
 
+/// Whether a sentence has today's mean. Beside the figures of one run, that would be a second figure for the same thing.
+#[derive(Clone, Copy)]
+pub(crate) enum Start {
+    Named,
+    Omitted,
+}
+
 impl Remedies {
     #[doc(hidden)]
     #[must_use]
@@ -128,21 +135,22 @@ impl Remedies {
     }
 
     /// `the outage from 8 s to 3 s`
-    pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm]) -> String {
+    pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm], start: Start) -> String {
         let each = harms.iter().map(|harm| {
-            format!(
-                "{} from {} to {}",
-                harm.name(),
-                harm.words(self.as_it_is[harm]),
-                harm.words(remedy.means[harm])
-            )
+            let (name, after) = (harm.name(), harm.words(remedy.means[harm]));
+            match start {
+                Start::Named => {
+                    format!("{name} from {} to {after}", harm.words(self.as_it_is[harm]))
+                }
+                Start::Omitted => format!("{name} to {after}"),
+            }
         });
         list(&each.collect::<Vec<_>>())
     }
 
     /// Sentences: all about lost data, the worst price in other failures, and what gets worse in the drill. Then those that
     /// can be folded.
-    pub(crate) fn prices(&self, remedy: &Remedy) -> [Vec<String>; 2] {
+    pub(crate) fn prices(&self, remedy: &Remedy, start: Start) -> [Vec<String>; 2] {
         let (lost, others) = remedy
             .increases
             .iter()
@@ -152,22 +160,25 @@ impl Remedies {
             .filter(|price| !remedy.losses.contains(price))
             .cloned();
         let shown = [
-            self.increases(remedy, lost),
+            self.increases(remedy, lost, start),
             remedy.losses.clone(),
             elsewhere.next().into_iter().collect(),
-            self.increases(remedy, others),
+            self.increases(remedy, others, start),
         ];
         [shown.concat(), elsewhere.collect()]
     }
 
     /// A harm that has become a lower bound is a cost too.
-    fn increases(&self, remedy: &Remedy, harms: Vec<Harm>) -> Vec<String> {
+    fn increases(&self, remedy: &Remedy, harms: Vec<Harm>, start: Start) -> Vec<String> {
         let (raised, unknown): (Vec<Harm>, Vec<Harm>) = harms
             .into_iter()
             .partition(|harm| remedy.means[harm].value > self.as_it_is[harm].value);
         let mut all = Vec::new();
         if !raised.is_empty() {
-            all.push(format!("It raises {}.", self.changes(remedy, &raised)));
+            all.push(format!(
+                "It raises {}.",
+                self.changes(remedy, &raised, start)
+            ));
         }
         if !unknown.is_empty() {
             let names = Vec::from_iter(unknown.into_iter().map(Harm::name));
@@ -226,7 +237,7 @@ impl Remedies {
     }
 
     fn lines_of(&self, number: u32, remedy: &Remedy, has_details: bool) -> String {
-        let [mut costs, mut folded] = self.prices(remedy);
+        let [mut costs, mut folded] = self.prices(remedy, Start::Named);
         if has_details {
             costs.append(&mut folded);
         }

@@ -25,7 +25,7 @@ pub(crate) enum ClientError {
 
 impl ClientError {
     /// An older log has no `code`.
-    pub(super) fn of(outcome: Outcome, code: Option<ErrorCode>) -> Option<Self> {
+    pub(crate) fn of(outcome: Outcome, code: Option<ErrorCode>) -> Option<Self> {
         Some(match outcome {
             Outcome::Ok => return None,
             Outcome::Timeout => Self::Timeout,

@@ -49,7 +49,7 @@ pub(crate) fn failed_commands(
     }
 }
 
-fn error_name(error: ClientError) -> &'static str {
+pub(crate) fn error_name(error: ClientError) -> &'static str {
     match error {
         ClientError::ClusterDown => "CLUSTERDOWN",
         ClientError::Reply(ErrorCode::Wait) => "too few replicas for WAIT",

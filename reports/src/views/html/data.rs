@@ -15,6 +15,7 @@ use crate::drawing::model::{
     Problem, Role, Span,
 };
 use crate::drawing::theme::{INK, SOFT_INK, Shape, mark, rank};
+use crate::results::summary::Answer;
 use crate::views::timeline::MAX_FAILOVERS;
 use redrill_node::LogLevel;
 use redrill_sim::scenario::CrashKind;
@@ -152,7 +153,12 @@ impl Strings {
 
 impl Data {
     /// See [`Stage::of`] for `hosts`.
-    pub(super) fn of(model: &Model, run: &RunReport<'_>, hosts: Option<&[Option<String>]>) -> Self {
+    pub(super) fn of(
+        model: &Model,
+        run: &RunReport<'_>,
+        answer: &Answer,
+        hosts: Option<&[Option<String>]>,
+    ) -> Self {
         let mut strings = Strings::default();
         let mut nodes: Vec<(NodeNumber, NodeData)> = model
             .nodes()
@@ -192,7 +198,7 @@ impl Data {
             kinds: EventKind::ALL.iter().map(|&kind| kind_data(kind)).collect(),
             events,
             strings: strings.texts,
-            stage: Stage::of(model, run, hosts),
+            stage: Stage::of(model, run, answer, hosts),
             left_out,
         }
     }

@@ -2,6 +2,8 @@
 
 use maud::html;
 
+use super::grade::Grade;
+use super::lead;
 use super::sections::{Column, table};
 use crate::experiments::remedies::Harm;
 use crate::results::summary::RunSummary;
@@ -16,9 +18,28 @@ pub struct Attempt {
     pub run: Result<RunSummary, &'static str>,
 }
 
-/// HTML.
-#[must_use]
-pub fn debrief(title: &str, attempts: &[Attempt]) -> String {
+/// Both are HTML.
+#[derive(Clone, Debug)]
+pub struct Debrief {
+    pub headline: String,
+    pub table: String,
+}
+
+impl Debrief {
+    /// The first attempt is that of the player.
+    #[must_use]
+    pub fn new(title: &str, lesson: &str, attempts: &[Attempt]) -> Self {
+        let grade = Grade::of(attempts);
+        let (word, class) = grade.badge();
+        let note = html! { (title) ". " b { "Lesson: " } (lesson) };
+        Self {
+            headline: lead::headline(word, class, &grade.words(), &note).into_string(),
+            table: comparison(title, attempts),
+        }
+    }
+}
+
+fn comparison(title: &str, attempts: &[Attempt]) -> String {
     let cell = |harm: Harm, run| {
         let value = harm.of(run);
         if value.at_least && value.value == 0.0 {

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 
 use crate::results::lead::Lead;
 use crate::results::summary::{Answer, Assessment, DrillOutcome, Label};
-use crate::results::words::paragraph;
+use crate::results::words::{Said, paragraph};
 
 pub(super) fn lead(lead: &Lead) -> Markup {
     let rows = [
@@ -17,28 +17,64 @@ pub(super) fn lead(lead: &Lead) -> Markup {
 
 /// The line above the picture. `class` is the colour of the verdict.
 pub(super) fn headline(verdict: &str, class: &str, title: &str, basis: &Markup) -> Markup {
+    with_badge(&badge(verdict, class), title, basis)
+}
+
+fn badge(verdict: &str, class: &str) -> Markup {
+    html! { span class={ "badge " (class) } { (verdict) } " " }
+}
+
+fn with_badge(badge: &Markup, title: &str, basis: &Markup) -> Markup {
     html! {
         section.answer aria-label="The answer" {
-            p.headline { span class={ "badge " (class) } { (verdict) } " " (title) }
+            p.headline { (badge) (with_code(title)) }
             p.note { (basis) }
         }
     }
 }
 
-pub(super) fn headline_of_runs(answer: &Answer, basis: &Markup) -> Markup {
+/// Empty if the drill passes only because it expects nothing.
+pub(super) fn verdict_badge(answer: &Answer) -> Markup {
     let (class, ..) = super::outcome_words(answer.outcome);
-    let class = if answer.outcome == DrillOutcome::Pass && answer.has_lost_data {
-        "unknown"
-    } else {
-        class
+    match (
+        answer.outcome == DrillOutcome::Pass,
+        answer.has_limits,
+        answer.has_lost_data,
+    ) {
+        (true, false, _) => html! {},
+        (true, true, true) => badge(answer.verdict_word(), "unknown"),
+        (true, true, false) | (false, ..) => badge(answer.verdict_word(), class),
+    }
+}
+
+/// Why the drill has not passed, unless the gist says that.
+pub(super) fn failure(answer: &Answer) -> Option<&Said> {
+    let first = answer.verdict.first()?;
+    (answer.outcome != DrillOutcome::Pass && !answer.gist.contains(first)).then_some(first)
+}
+
+pub(super) fn headline_of_runs(answer: &Answer, basis: &Markup) -> Markup {
+    let rest = answer
+        .lead
+        .iter()
+        .filter(|said| !answer.gist.contains(said));
+    let note = html! {
+        @if let Some(said) = failure(answer) { b { (with_code(&said.text)) } " " }
+        (with_code(&paragraph(rest))) " " (basis)
     };
-    let note = html! { @if answer.outcome != DrillOutcome::Pass { (paragraph(answer.verdict.first().filter(|said| !answer.gist.contains(said)))) " " } (basis) };
-    headline(
-        answer.verdict_word(),
-        class,
-        &paragraph(&answer.gist),
-        &note,
-    )
+    with_badge(&verdict_badge(answer), &paragraph(&answer.gist), &note)
+}
+
+/// Our sentences have backticks around keys and commands.
+pub(super) fn with_code(text: &str) -> Markup {
+    let is_paired = text.matches('`').count().is_multiple_of(2);
+    html! {
+        @if is_paired {
+            @for (index, part) in text.split('`').enumerate() {
+                @if index % 2 == 1 { code { (part) } } @else { (part) }
+            }
+        } @else { (text) }
+    }
 }
 
 /// `facts` says what was simulated.
@@ -65,7 +101,7 @@ pub(super) fn rows(answer: &Answer) -> Markup {
     let rows = answer.rows.iter().filter(|row| row.label <= Label::ToDo);
     html! {
         @for row in rows {
-            p { b { (row.label.word()) ": " } (paragraph(&row.sentences)) @for line in &row.lines { " " code { (line) } } }
+            p { b { (row.label.word()) ": " } (with_code(&paragraph(&row.sentences))) @for line in &row.lines { " " code { (line) } } }
         }
     }
 }

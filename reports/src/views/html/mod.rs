@@ -8,11 +8,13 @@ mod brief;
 mod data;
 mod debrief;
 mod diagnostics;
+mod grade;
 mod header;
 mod histogram;
 mod incident;
 mod lead;
 mod observed;
+mod other_seeds;
 mod programs;
 mod rehearsal;
 mod remedies;
@@ -39,13 +41,15 @@ use crate::views::timeline;
 pub use brief::brief_report;
 use data::Data;
 #[doc(hidden)]
-pub use debrief::{Attempt, debrief};
+pub use debrief::{Attempt, Debrief};
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
     Statement, Timeline, incident_page,
 };
 #[doc(hidden)]
 pub use observed::Observed;
+#[doc(hidden)]
+pub use other_seeds::other_seeds;
 pub use rehearsal::rehearsal_report;
 #[doc(hidden)]
 pub use remedies::remedies;
@@ -138,9 +142,9 @@ pub fn report_with(
         summary.client_errors = errors.to_vec();
     }
     let assessment = Assessment::new([&summary], &run.all_expectations());
-    let mut data = Data::of(&model, run, None);
-    data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);
     let answer = assessment.answer(Asker::default());
+    let mut data = Data::of(&model, run, &answer, None);
+    data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);
     let why = stories::of_run(&assessment, &answer, run);
     let title = format!("{} (seed {})", model.header.drill, model.header.seed);
     let body = html! {

@@ -6,12 +6,15 @@ use std::collections::BTreeMap;
 use litemap::LiteMap;
 use maud::{Markup, html};
 use redrill_node::LogLevel;
+use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Outcome};
 use serde_json::{Value, json};
 use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
-use crate::drawing::model::{EventLine, FAILURES, Model};
+use crate::drawing::model::{EventLine, Model};
+use crate::history::ClientError;
+use crate::results::words::rows::error_name;
 use crate::text::{counted, grouped};
 
 const SECOND_US: u64 = 1_000_000;
@@ -44,15 +47,16 @@ impl Observed {
         let began_us = model.began_us();
         let second = |at_us: u64| (at_us.saturating_sub(began_us) / SECOND_US) as usize;
         let mut seconds = vec![Second::default(); second(model.run.to_us) + 1];
+        let mut refusals = Refusals::of(run.trace);
         for record in &run.trace.records {
             if let Event::Operation(operation) = &record.event {
                 let counts = &mut seconds[second(record.at_us)];
                 counts.ok += u64::from(operation.outcome == Outcome::Ok);
-                if let Some((_, error)) = FAILURES
-                    .iter()
-                    .find(|(outcome, _)| *outcome == operation.outcome)
-                {
-                    *counts.failed.entry((error, operation.node)).or_default() += 1;
+                if let Some(error) = ClientError::of(operation.outcome, refusals.take(operation)) {
+                    *counts
+                        .failed
+                        .entry((error_name(error), operation.node))
+                        .or_default() += 1;
                 }
             }
         }
@@ -110,9 +114,9 @@ impl Observed {
         sort_by_key(&mut errors, |(_, count)| Reverse(*count));
         html! {
             @if recent.is_empty() { li { "Something will fail. Press Play, watch the errors and the logs, and use the console if you must." } }
-            @else { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "operation")) " succeeded." } }
+            @else { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "command")) " succeeded." } }
             @for ((error, node), count) in errors {
-                li.invalid { (grouped(count)) " × " (error) @if let Some(name) = self.name(*node) { " at " (name) } }
+                li.invalid { (grouped(count)) " failed with " (error) @if let Some(name) = self.name(*node) { " at " (name) } }
             }
         }
     }

@@ -2,7 +2,8 @@
 
 use maud::html;
 
-use crate::experiments::remedies::Remedies;
+use super::lead::with_code;
+use crate::experiments::remedies::{Remedies, Start};
 
 /// HTML. Each button has the index of its remedy.
 #[must_use]
@@ -12,16 +13,19 @@ pub fn remedies(found: &Remedies) -> String {
             div.remedy {
                 button type="button" data-remedy=(index) aria-label={ "Try " (remedy.title) } { "Try" }
                 b { (remedy.title) }
-                p.valid { (remedy.how) " It cuts " (found.changes(remedy, &remedy.reduces)) "." }
-                @let [prices, more] = found.prices(remedy);
-                p.note { "Cost:" @for sentence in prices.iter().chain(&remedy.cautions) { " " (sentence) } }
+                p.valid { (remedy.how) " On average, it cuts " (found.changes(remedy, &remedy.reduces, Start::Omitted)) "." }
+                @let [prices, more] = found.prices(remedy, Start::Omitted);
+                p.note { "Cost:" @for sentence in prices.iter().chain(&remedy.cautions) { " " (with_code(sentence)) } }
                 @if !more.is_empty() {
                     details.note { summary { (more.len()) " more in other failures" } (more.join(" ")) }
                 }
             }
         }
         @for why in &found.not_advised { p { "Not advised: " (why) } }
-        p.note { (found.headline()) }
+        p.note {
+            @if found.remedies.is_empty() { (found.headline()) }
+            @else { "These are averages of " (found.seeds.end - found.seeds.start) " other seeds." }
+        }
     };
     markup.into_string()
 }

@@ -31,7 +31,7 @@ export const mountTimeline = (data, hooks) => {
   const many = (count, noun) => count + " " + noun + (count === 1 ? "" : "s");
 
   const readEvents = () => D.events.map(([time, node, kind, important, level, text, short, note, about, group], index) => ({
-    index, time, node, kind, rank: D.kinds[kind][3], important: important === 1, level, text: word(text), short: word(short), note: note < 0 ? "" : word(note), about, group,
+    index, time, node, kind, important: important === 1, level, text: word(text), short: word(short), note: note < 0 ? "" : word(note), about, group,
   }));
   let events = readEvents();
   // Lists names like Model::listed: up to six, otherwise the first four.
@@ -692,7 +692,6 @@ export const mountTimeline = (data, hooks) => {
 
   return {
     at,
-    events: () => events,
     showTime(us) {
       const hasMoved = us !== now;
       now = us;

@@ -7,7 +7,8 @@ use maud::{Markup, PreEscaped, html};
 use super::data::Data;
 use super::{RunReport, advice, lead, sections};
 use crate::drawing::model::Model;
-use crate::results::summary::{Asker, Assessment, RunSummary, Summary};
+use crate::experiments::remedies::Harm;
+use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 
 /// The hatch patterns: vertical for a paused process, crossed for a crashed one, diagonal for
 /// isolated nodes.
@@ -22,19 +23,22 @@ const PATTERNS: &str = r#"
 const ARROW: &str = r#"<marker id="arrow" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="9" markerHeight="9" markerUnits="userSpaceOnUse" orient="auto"><path d="M0 0 8 4 0 8z"/></marker>"#;
 
 /// The legend of the strip.
-const KEYS: [(&str, &str); 6] = [
+const KEYS: [(&str, &str); 7] = [
     ("served", "takes writes"),
+    ("partly", "not from all clients"),
     ("losing", "will lose them"),
-    ("down", "down"),
+    ("down", "takes none"),
     ("stopped", "stopped by another shard"),
     ("loss", "writes are lost"),
-    ("after", "all faults are undone"),
+    ("after", "faults are undone"),
 ];
 
 /// What a page needs to show another run. The texts are HTML.
 #[derive(Clone, Debug)]
 pub struct LiveRun {
     pub headline: String,
+    /// Whether nothing has happened, and nothing is expected.
+    pub is_calm: bool,
     pub answers: String,
     pub explanations: String,
     /// `None` if the cluster needs none.
@@ -51,9 +55,12 @@ impl LiveRun {
         let model = Model::new(run.trace, run.findings, run.measures);
         let limits = run.all_expectations();
         let assessment = Assessment::new([summary], &limits);
-        let answer = assessment.answer(Asker::default());
-        let basis =
-            html! { "Seed " (model.header.seed) " on " (model.header.nodes_in_words()) "." };
+        let answer = assessment.answer(Asker {
+            has_remedies: true,
+            ..Asker::default()
+        });
+        let basis = html! { "This is seed " (model.header.seed) " on " (model.header.nodes_in_words()) "." };
+        let has_faults = !model.faults.is_empty() || !model.weather.is_empty();
         let repair = run
             .measures
             .aftermath
@@ -64,32 +71,16 @@ impl LiveRun {
         );
         Self {
             headline: lead::headline_of_runs(&answer, &basis).into_string(),
+            is_calm: !has_faults
+                && !answer.has_limits
+                && answer.outcome == DrillOutcome::Pass
+                && !Harm::is_any_in(std::slice::from_ref(summary)),
             answers: lead::answers(&assessment, &answer).into_string(),
             explanations: super::stories::of_run(&assessment, &answer, run).into_string(),
             repair: repair.map(Markup::into_string),
             legend: sections::legend(&model).into_string(),
-            data: Data::of(&model, run, Some(hosts)).json(),
+            data: Data::of(&model, run, &answer, Some(hosts)).json(),
         }
-    }
-
-    /// Replaces the headline when further seeds have run. `shown` is the seed of the picture.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn headline_of_seeds(summary: &Summary, shown: u64) -> String {
-        let lost = |run: &&RunSummary| run.measures.as_ref().map_or(0, |run| run.lost_acked_writes);
-        let losing = summary.runs.iter().filter(|run| lost(run) > 0);
-        let failed = summary.failed_seeds();
-        let most_lost = losing.max_by_key(lost).map(|run| run.seed);
-        let worst = most_lost
-            .filter(|seed| failed.is_empty() || failed.contains(seed))
-            .or(failed.first().copied());
-        let basis = html! {
-            "Below is seed " (shown) " on " (summary.engine) ". "
-            @if let Some(seed) = worst.filter(|seed| *seed != shown) {
-                button type="button" data-seed=(seed) { "Open the worst" }
-            }
-        };
-        lead::headline_of_runs(&summary.answer(Asker::default()), &basis).into_string()
     }
 
     /// The header with some controls, and the empty frames of the picture, the timeline and the events.
@@ -111,11 +102,11 @@ pub(super) fn picture() -> Markup {
         div.stage {
             div.picture #picture role="group" aria-label="The cluster at the present time" aria-describedby="caption" {
                 div.grid #grid {}
-                svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROW)) } g.lines {} }
+                svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROW)) } g.writes {} g.lines {} }
                 div #walls {}
             }
         }
-        p #caption {}
+        p #caption tabindex="0" { b #caption-time {} span #caption-text {} }
         div.player {
             button #play type="button" { "Play" }
             button #previous type="button" { "Back" }
@@ -123,18 +114,19 @@ pub(super) fn picture() -> Markup {
             select #speed aria-label="Speed" {
                 option value="0.1" { "0.1×" }
                 option value="1" { "1×" }
-                option value="3" selected { "3×" }
+                option value="2" selected { "2×" }
                 option value="10" { "10×" }
             }
             output #now for="time" aria-live="off" {}
-            p #last-line {}
+            span.note #found role="status" {}
+            input #node-search type="search" placeholder="Find a node or address" aria-label="Find a node or address" size="20";
         }
         div #strip role="group" aria-label="Faults and outages" {
             div.lane { span {} div.track.ruler {
                 div #ticks aria-hidden="true" {}
                 input #time type="range" min="0" max="0" step="1" value="0" aria-label="The present time";
             } }
-            div.lane { span { "faults" } div.track #faults { div #bars {} } }
+            div.lane { span { "steps" } div.track #faults { div #bars {} } }
             div #lanes {}
             div.over { div #after {} div #needle {} }
         }

@@ -12,8 +12,9 @@ use super::sections::{Column, card, table};
 use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_words, page};
 use crate::drawing::model::Model;
 use crate::results::summary::{
-    Asker, Assessment, DrillOutcome, Failure, Summary, by_result, measure_key,
+    Answer, Asker, Assessment, DrillOutcome, Failure, Summary, by_result, measure_key,
 };
+use crate::results::words::paragraph;
 use crate::text::{counted, grouped};
 
 /// The failed seeds that are visible at once. Further ones must be unfolded.
@@ -47,8 +48,9 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     let summary = report.summary;
     let worst = report.worst.map(|run| {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let data = Data::of(&model, run, None);
-        (model, data)
+        let (answer, why) = why(summary, run);
+        let data = Data::of(&model, run, &answer, None);
+        (model, data, why)
     });
     let title = format!("{} ({} seeds)", summary.drill, summary.seeds.len());
     let assessment = summary.assessment();
@@ -58,36 +60,39 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         (super::header::of_run(&summary.drill, summary.question.as_deref()))
         main {
             (super::lead::headline_of_runs(&answer, &basis(report)))
-            @if let Some(run) = report.worst { (opening(&why(summary, run))) }
+            @if let Some((.., why)) = &worst { (opening(why)) }
             (super::lead::of_runs(&assessment, &answer, &facts(summary)))
             (super::sections::command(report.command))
             (verdicts(summary))
             (super::advice::repair(summary.repair()))
             (failed_seeds(summary))
             (distributions(summary))
-            @if let Some((model, data)) = &worst { (details(model)) (events_section(data.left_out)) }
+            @if let Some((model, data, _)) = &worst { (details(model)) (events_section(data.left_out)) }
             (all_measures(summary))
         }
         footer {
             "Created by redrill " (env!("CARGO_PKG_VERSION"))
             ". The results of every run are in summary.json in the same folder."
         }
-        @if let Some((_, data)) = &worst { (data.scripts()) }
+        @if let Some((_, data, _)) = &worst { (data.scripts()) }
     };
     page(&title, &RUN_STYLES[1..].concat(), &body)
 }
 
 /// Of the seed in the picture.
-fn why(summary: &Summary, run: &RunReport<'_>) -> Markup {
+fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Markup) {
     let own = summary
         .runs
         .iter()
         .filter(|own| own.seed == run.trace.header.seed);
     let assessment = Assessment::new(own, &run.all_expectations());
-    let mut answer = assessment.answer(Asker::default());
+    let answer = assessment.answer(Asker::default());
     // The headline is about all seeds.
-    answer.gist.clear();
-    super::stories::of_run(&assessment, &answer, run)
+    let why = html! {
+        p.explanations { (super::lead::with_code(&paragraph(&answer.lead))) }
+        (super::stories::of_run(&assessment, &answer, run))
+    };
+    (answer, why)
 }
 
 fn facts(summary: &Summary) -> String {

@@ -5,12 +5,14 @@
 //! share one scope, and a module must follow those whose classes and constants it needs while it starts.
 
 /// What shows a run.
-const RUN: [&str; 13] = [
+const RUN: [&str; 15] = [
     include_str!("report.js"),
     include_str!("script/dom.js"),
     include_str!("script/moment.js"),
     include_str!("script/card.js"),
     include_str!("script/links.js"),
+    include_str!("script/flows.js"),
+    include_str!("script/search.js"),
     include_str!("script/layout.js"),
     include_str!("script/walls.js"),
     include_str!("script/strip.js"),

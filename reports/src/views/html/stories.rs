@@ -27,16 +27,9 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
         .iter()
         .filter(|text| known.iter().all(|line| line.text != **text));
     let listed: Vec<String> = assessment.stories().into_iter().map(key).collect();
-    let rest = paragraph(
-        answer
-            .lead
-            .iter()
-            .filter(|said| !answer.gist.contains(said)),
-    );
     let line = |events: &Events| event(events.at_ms, events.done_ms, &paragraph(&events.sentences));
     html! {
         div.explanations {
-            @if !rest.is_empty() { p { (rest) } }
             @if !answer.events.is_empty() {
                 details.story name="story" data-story="answer" open {
                     summary { "What happened" }
@@ -48,10 +41,10 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
                 details.story name="story" data-story=(key(story)) hidden[answer.stories.contains(&index) || !listed.contains(&key(story))] {
                     summary { (story.title) "." }
                     ol { @for each in &story.events { (event(each.at_ms, each.at_ms, &each.text)) } }
-                    @for note in &story.notes { p { (note) } }
+                    @for note in &story.notes { p { (lead::with_code(note)) } }
                 }
             }
-            @for text in further { p { (text) } }
+            @for text in further { p { (lead::with_code(text)) } }
         }
     }
 }
@@ -68,5 +61,5 @@ pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Markup {
 
 /// A click shows the cluster at `done_ms`.
 fn event(at_ms: f64, done_ms: f64, text: &str) -> Markup {
-    html! { li { button type="button" data-ms=(done_ms) { span.at { (clock(at_ms)) } " " span { (text) } } } }
+    html! { li { button type="button" data-ms=(done_ms) { span.at { (clock(at_ms)) } " " span { (lead::with_code(text)) } } } }
 }

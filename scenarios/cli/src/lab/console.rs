@@ -7,9 +7,9 @@ use redrill::Drill;
 use redrill::sim::live::{Progress, Setup, run_steered};
 use redrill::sim::operator::may_have_worked;
 use redrill::sim::recorder::Answer;
-use redrill::sim::scenario::Trigger;
 use redrill::sim::scenario::commands::{needs_other_commands, only_asks};
 use redrill::sim::scenario::passwords::shown_command;
+use redrill::sim::scenario::{Cluster, Trigger};
 use serde::{Deserialize, Serialize};
 
 use super::edit::Edit;
@@ -19,7 +19,15 @@ use super::state::{Lab, State};
 const MOST_EXCHANGES: usize = 100;
 const MOST_REPLY_BYTES: usize = 50_000;
 
-#[derive(Debug, Deserialize)]
+const HELP: &str = "Type a command as in redis-cli. For example:
+CLUSTER INFO: whether this node serves
+CLUSTER NODES: what it believes about all nodes
+INFO replication: its role and its replicas
+SET key value, GET key: these follow a MOVED
+CLUSTER FAILOVER: promotes this replica; FORCE without its master, TAKEOVER without a vote
+CONFIG SET name value: changes a setting";
+
+#[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Question {
     node: String,
@@ -73,7 +81,43 @@ impl Question {
     }
 }
 
-pub(super) fn ask(lab: &Lab, mut question: Question) -> Result<(), String> {
+/// It follows one MOVED, as `redis-cli -c` would.
+pub(super) fn ask(lab: &Lab, question: Question) -> Result<(), String> {
+    if question.command.trim().eq_ignore_ascii_case("help") {
+        lab.change(|state| {
+            let at_ms = state
+                .secret_game()
+                .map_or(question.at_ms, |game| game.now_ms);
+            state.add_exchange(Exchange {
+                node: question.node,
+                command: question.command,
+                at_ms,
+                reply: HELP.to_owned(),
+                is_error: false,
+                is_step: false,
+            });
+        });
+        return Ok(());
+    }
+    match ask_one(lab, question.clone())? {
+        Some(node) => ask_one(lab, Question { node, ..question }).map(drop),
+        None => Ok(()),
+    }
+}
+
+/// The node of `MOVED 866 10.0.0.1:7000`. Nodes without an address in the drill differ in their ports.
+fn moved_to(reply: &str, cluster: &Cluster) -> Option<String> {
+    let (_, target) = reply.split_once("MOVED ")?;
+    let (host, port) = target.split_whitespace().nth(1)?.rsplit_once(':')?;
+    let mut nodes = cluster.nodes.iter();
+    let node = nodes.find(|node| {
+        port.parse() == Ok(node.port) && node.ip.is_none_or(|ip| ip.to_string() == host)
+    })?;
+    Some(node.name.clone())
+}
+
+/// Returns the node to which the reply redirects.
+fn ask_one(lab: &Lab, mut question: Question) -> Result<Option<String>, String> {
     if needs_other_commands(&question.command) {
         return Err(
             "each command gets a new connection, so this one would have no effect".to_owned(),
@@ -99,6 +143,9 @@ pub(super) fn ask(lab: &Lab, mut question: Question) -> Result<(), String> {
         (question.as_step(&state, true)?, state.wanted())
     };
     let (answer, took_ms) = answer_to_last_step(&copy, asked.seed)?;
+    let redirect = answer
+        .failed
+        .then(|| moved_to(&answer.text, &copy.scenario().cluster));
     let is_step = !only_asks(&question.command) && may_have_worked(answer.failed, &answer.text);
     lab.change(|state| {
         if state.wanted() != asked {
@@ -123,7 +170,7 @@ pub(super) fn ask(lab: &Lab, mut question: Question) -> Result<(), String> {
             is_error: answer.failed,
             is_step,
         });
-        Ok(())
+        Ok(redirect.flatten())
     })
 }
 

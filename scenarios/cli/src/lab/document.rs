@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use redrill::import::RealCluster;
 use redrill::internal::named_files;
 use redrill::{Drill, InvalidDrill, LibraryDrill, RealServers};
 
@@ -99,6 +100,23 @@ impl Document {
         )
         .map_err(Rejection::Invalid)?;
         Ok(merged(&read).unwrap_or_else(|| drill.text.to_owned()))
+    }
+
+    /// The drill for a list of nodes. The library then runs on that cluster too.
+    pub(super) fn import(&mut self, list: &str) -> Result<String, String> {
+        const NAME: &str = "the pasted text";
+        let cluster = RealCluster::parse(list, NAME).map_err(|error| error.to_string())?;
+        let examined = cluster.with_paste(NAME, list).examine("imported", &[]);
+        let examined = examined.map_err(|error| error.to_string())?;
+        if examined.diagnosis.is_unlike_its_drill {
+            return Err("no simulation can begin from this state of the cluster. `redrill incident` explains it".to_owned());
+        }
+        let file = crate::cluster::keep(&examined.drill.text, None)?;
+        let changes = vec![redrill::on_cluster(&file)];
+        let drill = Drill::from_text(Path::new("lab.toml"), "", &changes, self.servers.clone());
+        let drill = drill.map_err(|invalid| Rejection::Invalid(invalid).in_words())?;
+        self.changes = changes;
+        merged(&drill).ok_or_else(|| "the import has no cluster".to_owned())
     }
 
     pub(super) const fn has_file(&self) -> bool {

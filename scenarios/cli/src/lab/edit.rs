@@ -431,6 +431,6 @@ fn time_ms(keys: &dyn TableLike, key: &str) -> Option<u64> {
     Some(time.as_millis() as u64)
 }
 
-fn time(ms: u64) -> Value {
+pub(super) fn time(ms: u64) -> Value {
     format!("{}s", ms as f64 / 1000.0).into()
 }

@@ -12,6 +12,7 @@ mod edit;
 mod game;
 mod history;
 mod http;
+mod limits;
 mod page;
 mod remedies;
 mod requests;
@@ -20,6 +21,7 @@ mod spare;
 mod state;
 #[cfg(test)]
 mod tests;
+mod tours;
 mod view;
 
 use std::io::IsTerminal;

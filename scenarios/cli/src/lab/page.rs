@@ -35,7 +35,10 @@ pub(super) fn script() -> String {
         include_str!("page/console.js"),
         include_str!("page/seeds.js"),
         include_str!("page/tabs.js"),
+        include_str!("page/traffic.js"),
         include_str!("page/game.js"),
+        include_str!("page/paste.js"),
+        include_str!("page/test-dialog.js"),
         include_str!("page/main.js"),
     ])
 }

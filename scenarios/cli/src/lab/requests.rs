@@ -8,7 +8,10 @@ use super::differences;
 use super::edit::Edit;
 use super::game::{self, Move};
 use super::history::Gesture;
+use super::limits;
 use super::state::{Lab, State};
+use super::tours::Tour;
+use crate::cluster::is_list_of_nodes;
 
 /// `Request` in `page/types.d.ts`.
 #[derive(Debug, Deserialize)]
@@ -26,6 +29,15 @@ pub(super) enum Request {
     Library {
         name: String,
     },
+    Tour {
+        tour: Tour,
+    },
+    /// The user has pasted a list of nodes.
+    Cluster {
+        text: String,
+    },
+    /// Adds the limits that all seeds suggest.
+    MakeTest,
     Undo,
     Redo,
     /// Shows a run of the current variant, or returns to the pinned one for it.
@@ -63,6 +75,21 @@ impl Request {
                 state.take(drill);
                 Ok(())
             }),
+            Self::Text { text, .. } if !text.contains(" = ") && is_list_of_nodes(&text) => {
+                lab.change(|state| state.open_cluster(&text))
+            }
+            Self::Cluster { text } => lab.change(|state| state.open_cluster(&text)),
+            Self::Tour { tour } => lab.change(|state| {
+                let text = tour.text(&state.current.drill)?;
+                state.open(text)
+            }),
+            Self::MakeTest => lab.change(|state| {
+                state.check_text()?;
+                if state.current.missing_seed().is_some() {
+                    return Err("not all seeds have run yet".to_owned());
+                }
+                state.replace_text(limits::added(&state.current)?, None)
+            }),
             Self::Text { text, gesture } => lab.change(|state| state.replace_text(text, gesture)),
             Self::Library { name } => {
                 let drill = LibraryDrill::named(&name).ok_or("the library has no such drill")?;
@@ -70,10 +97,7 @@ impl Request {
                     let text = state.document.text_of(&drill).map_err(|why| {
                         format!("{name} does not fit your cluster: {}", why.in_words())
                     })?;
-                    state.leave();
-                    state.replace_text(text, None)?;
-                    state.console.clear();
-                    Ok(())
+                    state.open(text)
                 })
             }
             Self::Undo => lab.change(|state| {
@@ -146,6 +170,19 @@ impl State {
         self.history.change(text, gesture);
         self.read_text();
         Ok(())
+    }
+
+    /// Another drill, for which the console and the seed of the last one mean nothing.
+    fn open(&mut self, text: String) -> Result<(), String> {
+        self.leave();
+        self.console.clear();
+        self.seed = 0;
+        self.replace_text(text, None)
+    }
+
+    fn open_cluster(&mut self, list: &str) -> Result<(), String> {
+        let text = self.document.import(list)?;
+        self.open(text)
     }
 
     fn try_remedy(&mut self, index: usize) -> Result<(), String> {

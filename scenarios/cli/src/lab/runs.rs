@@ -139,6 +139,7 @@ fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<Shown> {
     let live = LiveRun::of(&report, run.summary, &hosts);
     let texts = json!({
         "headline": live.headline,
+        "isCalm": live.is_calm,
         "answers": live.answers,
         "why": live.explanations,
         "canRepair": live.repair.is_some() && !task.run.with_repair,

@@ -1,7 +1,10 @@
 //! The state of the lab as the page gets it: `LabState` in `page/types.d.ts`.
 
-use redrill::reports::html::{LiveRun, remedies};
-use redrill::reports::summary::{Assessment, DrillOutcome, RunSummary, Summary, command_line};
+use redrill::reports::html::{other_seeds, remedies};
+use redrill::reports::summary::{
+    Asker, Assessment, DrillOutcome, RunSummary, Summary, command_line,
+};
+use redrill::reports::sweep::NODE_TIMEOUT;
 use redrill::sim::scenario::Measure;
 use redrill::{Diagnostic, LibraryDrill};
 use redrill_node::Engine;
@@ -12,6 +15,7 @@ use super::document::Rejection;
 use super::edit::Persistence;
 use super::runs::SEEDS;
 use super::state::{State, Variant};
+use super::tours::Tour;
 
 /// The points of the seeds have one row for each of these.
 const PLOTTED: [Measure; 2] = [Measure::CoverageGap, Measure::LostAckedWrites];
@@ -22,8 +26,15 @@ const MOST_MISTAKES: usize = 20;
 /// What never changes.
 pub(super) fn setup(state: &State) -> Value {
     // With a file, one slip would save a drill of the library over it.
-    let library = LibraryDrill::all().filter(|_| !state.document.has_file());
-    let library = library.map(|drill| json!({"name": drill.name, "question": drill.question()}));
+    let groups = LibraryDrill::groups().into_iter();
+    let library = groups
+        .filter(|_| !state.document.has_file())
+        .map(|(title, drills)| {
+            let drills = drills
+                .iter()
+                .map(|drill| json!({"name": drill.name, "question": drill.question()}));
+            json!({"title": title, "drills": drills.collect::<Vec<_>>()})
+        });
     let plotted =
         PLOTTED.map(|measure| json!({"name": measure.name(), "meaning": measure.meaning()}));
     let document = &state.document;
@@ -71,11 +82,19 @@ fn drill(state: &State) -> Value {
     let question = state.current.drill.scenario().question.as_ref();
     let found = state.current.remedies.as_ref();
     let is_running = !state.is_shown() && state.current.failure.is_none();
+    let scenario = state.current.drill.scenario();
+    let debrief = state.game.as_ref().and_then(|game| game.debrief.as_ref());
+    let is_as_played = state.game.as_ref().is_some_and(|game| game.text() == text);
+    // A story replaces the steps, and one slip would save that over the user's own.
+    let has_tours =
+        state.game.is_none() && (!state.document.has_file() || scenario.steps.is_empty());
     json!({
+        "tours": if has_tours { Tour::fitting(&scenario.cluster) } else { Vec::new() },
+        "grade": debrief.filter(|_| is_as_played).map(|debrief| &debrief.headline),
         "question": question,
         "comment": question.map(|question| opening_comment(text, question)),
         "backup": state.backup_words(),
-        "debrief": state.game.as_ref().and_then(|game| game.debrief.as_ref()),
+        "debrief": debrief.map(|debrief| &debrief.table),
         "remedies": found.and_then(|found| found.as_ref().ok()).map(remedies),
         "searchStage": state.current.search_stage,
         "remediesFailure": found.and_then(|found| found.as_ref().err()).or(state.current.failure.as_ref()),
@@ -150,11 +169,13 @@ fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value
         "id": variant.id,
         "difference": other.map(|other| differences::words(&variant.drill.keys(), &other.drill.keys())),
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
+        "assumesTimeout": variant.drill.lacks_fact(NODE_TIMEOUT),
+        "limits": variant.drill.keys().get("expect").and_then(|limits| limits.as_table()).map(ToString::to_string),
         "persistence": Persistence::of(&scenario.config),
         "engine": scenario.engine.name(),
         "passes": summary.outcome == DrillOutcome::Pass,
-        "headline": assessment.as_ref().map(Assessment::headline),
-        "top": (variant.runs.len() > 1).then(|| LiveRun::headline_of_seeds(&summary, shown_seed)),
+        "verdict": assessment.as_ref().map(|_| summary.answer(Asker::default()).verdict_text(false)),
+        "otherSeeds": (variant.runs.len() > 1).then(|| other_seeds(&summary, shown_seed)),
         "answers": assessment.as_ref().map(Assessment::answers),
         "points": runs.map(point).collect::<Vec<_>>(),
     })

@@ -1,4 +1,5 @@
-// Measures the time from an edit to its picture beside `redrill run` for the same text, and the memory after 1,000 edits.
+// Measures the time from an edit to its picture beside `redrill run` for the same text, the frames per second while
+// it plays, and the memory after 1,000 edits.
 
 const fs = require("node:fs");
 const { Lab, startBrowser } = require("./lab.js");
@@ -46,6 +47,28 @@ async function compareTimes(browser, masters) {
   await lab.close();
 }
 
+/** Runs in the page. */
+function framesPerSecond(ms) {
+  const began = performance.now();
+  let frames = 0;
+  return new Promise((done) => {
+    const count = (now) => (now - began < ms ? (frames++, requestAnimationFrame(count)) : done((1000 * frames) / ms));
+    requestAnimationFrame(count);
+  });
+}
+
+async function measureFrames(browser, masters) {
+  const lab = await Lab.start(browser, { drill: drill(masters), reducedMotion: "no-preference" });
+  await lab.goTo(4);
+  await lab.choose("#speed", "1");
+  // The further seeds and the remedies would take the processor.
+  lab.process.kill("SIGSTOP");
+  await lab.button("Play").click();
+  console.log(`${2 * masters} nodes: ${(await lab.page.evaluate(framesPerSecond, 12_000)).toFixed(0)} frames per second`);
+  lab.process.kill("SIGCONT");
+  await lab.close();
+}
+
 async function measureMemory(browser) {
   const lab = await Lab.start(browser, { drill: drill(3) });
   const tools = await lab.page.context().newCDPSession(lab.page);
@@ -64,6 +87,7 @@ async function measure() {
   const browser = await startBrowser();
   await compareTimes(browser, 3);
   await compareTimes(browser, 30);
+  for (const masters of [3, 30]) await measureFrames(browser, masters);
   await measureMemory(browser);
   await browser.close();
 }

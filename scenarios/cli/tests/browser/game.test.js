@@ -20,10 +20,22 @@ inLab("the first eight games differ, and waiting is right in three", CLUSTER, as
     const [own, idle, ...others] = await outages(lab);
     const needsOperator = idle.startsWith("at least");
     assert.equal(own, idle);
+    assert.equal(await lab.words("#headline .badge"), needsOperator ? "STILL DOWN" : "WON");
+    assert.match(await lab.words("#headline"), /Lesson: \w/);
     assert.ok(!needsOperator || others.some((outage) => parseFloat(outage) < 40), `game ${number}: ${others}`);
     games.set((await lab.words("#debrief h2")).split(":")[1], needsOperator);
   }
   assert.deepEqual([games.size, [...games.values()].filter(Boolean).length], [8, 5]);
+});
+
+inLab("errors have their Redis names, and a player who is faster than all answers wins", { drill: "config.cluster-node-timeout = 2000" }, async (lab) => {
+  await lab.beginGame(1);
+  for (let waits = 0; waits < 3; waits++) await lab.press("Wait 5 s");
+  assert.match(await lab.words("#errors"), /NOREPLICAS at m3/);
+  await lab.page.locator("#asked").selectOption("r3");
+  await lab.press("Start this node");
+  await lab.press("Finish");
+  assert.match(await lab.words("#headline"), /^WON Your outage lasted/);
 });
 
 inLab("the page gets neither the drill nor the future", CLUSTER, async (lab) => {
@@ -40,7 +52,7 @@ inLab("the page gets neither the drill nor the future", CLUSTER, async (lab) => 
 inLab("a takeover beats doing nothing, can be taken back, and leaves the user's drill alone", CLUSTER, async (lab) => {
   await lab.beginGame(NO_QUORUM);
   for (let waits = 0; waits < 4; waits++) await lab.press("Wait 5 s");
-  assert.match(await lab.words("#errors"), /unreachable|CLUSTERDOWN/);
+  assert.match(await lab.words("#errors"), /failed with (connection errors|CLUSTERDOWN)/);
   const [, orphan] = (await lab.words("#logs")).match(/(r\d) Connection with master lost/);
   await lab.ask(orphan, "CLUSTER FAILOVER TAKEOVER");
   const [own, idle] = await outages(lab);

@@ -36,6 +36,10 @@ class Folder {
     return spawnSync(REDRILL, words, { cwd: this.path, encoding: "utf8", maxBuffer: 1 << 28 }).stdout;
   }
 
+  exitOf(...words) {
+    return spawnSync(REDRILL, words, { cwd: this.path }).status;
+  }
+
   remove() {
     fs.rmSync(this.path, { recursive: true });
   }
@@ -46,7 +50,7 @@ class RunPage {
   errors = [];
 
   async open(browser, url, options = {}) {
-    this.page = await browser.newPage({ viewport: { width: 1366, height: 768 }, ...options });
+    this.page = await browser.newPage({ viewport: { width: 1366, height: 768 }, reducedMotion: "reduce", ...options });
     this.page.setDefaultTimeout(60_000);
     this.page.on("pageerror", (error) => this.errors.push(error.stack));
     // A request that the lab refuses is logged too, but is no defect of the page.

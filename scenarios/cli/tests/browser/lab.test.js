@@ -27,24 +27,24 @@ inLab("the tutorial rescues a cluster that has lost two masters", {}, async (lab
   await lab.breakNodes("Kill", ["m1", "m2"], "for good");
   assert.match(await lab.page.locator("#why").textContent(), /2 of the 3 masters/);
   assert.match(await lab.page.locator("#points").textContent(), /unknown/, "writes that cannot be checked are no point at 0");
-  await lab.goTo(20);
+  await lab.goTo(30);
   assert.match(await lab.ask("r1", "CLUSTER INFO"), /cluster_state:fail/);
   await lab.ask("r1", "CLUSTER FAILOVER FORCE");
-  await lab.goTo(30);
+  await lab.goTo(35);
   assert.match(await lab.card("r1"), /replica of m1/);
   await lab.press("Undo");
-  await lab.goTo(20);
+  await lab.goTo(30);
   assert.equal(await lab.ask("r1", "CLUSTER FAILOVER TAKEOVER"), "OK");
-  await lab.goTo(50);
+  await lab.goTo(55);
   assert.match(await lab.card("r2"), /^r2; master/);
   assert.match(await lab.ask("r1", "CLUSTER INFO"), /cluster_state:ok/);
-  assert.equal(await lab.page.locator("#headline .badge").textContent(), "PASS");
+  assert.equal(await lab.page.locator("#headline .badge").count(), 0);
 });
 
 inLab("a cluster that stays down fails its runs, and gets a repair if one asks", { drill: DRILL }, async (lab) => {
   assert.equal(await lab.button("Suggest a repair").count(), 0);
   await lab.breakNodes("Kill", ["m1", "m2"], "for good");
-  await lab.page.getByText("These runs do not pass").waitFor({ state: "attached" });
+  await lab.page.locator("#variants").getByText("MISSED").waitFor({ state: "attached" });
   await lab.press("Suggest a repair");
   assert.match(await lab.page.locator("#repair").textContent(), /TAKEOVER/);
 });
@@ -188,12 +188,13 @@ inLab("a text from the page cannot name a file", { drill: DRILL }, async (lab) =
 
 const LUCKY = `duration = "12s"\nconfig.cluster-node-timeout = 2000\nstep = [{ at = "2s", crash = "m2", restart-after = "3s" }]\n`;
 
-inLab("the headline covers all seeds, and opens the worst", { drill: LUCKY }, async (lab) => {
-  const headline = lab.page.locator("#headline .answer");
-  await headline.getByText(/In \d+ of 20 runs, a shard lost all its keys/).waitFor();
-  assert.doesNotMatch(await headline.textContent(), /PASS|Nothing was lost/);
-  await headline.getByRole("button", { name: "Open the worst" }).click();
-  await headline.getByText(/Below is seed [1-9]/).waitFor();
+inLab("the headline is about the picture, and the line below it stands out if other seeds are worse", { drill: LUCKY, words: ["--seed", "1"] }, async (lab) => {
+  const [, , first] = lab.folder.redrill("run", "drill.toml", "--seed", "1").split("\n");
+  assert.ok((await lab.words("#headline")).startsWith(first.split(". ")[0]), first);
+  await lab.page.locator(".seeds.worse").getByText(/In \d+ of 20 runs, a shard lost all its keys/).waitFor();
+  await lab.press("Open a run that failed");
+  assert.match(await lab.words("#headline"), /shard lost all its keys/);
+  assert.equal(await lab.page.locator(".seeds.worse").count(), 0);
 });
 
 inLab("it answers only with its token, to its own page", {}, async (lab) => {

@@ -21,12 +21,25 @@ async function cardAt(lab, seconds, name) {
 
 inLab("the writes that a cut loses pile up on their master, and vanish", SPLIT, async (lab) => {
   const [lost] = (await lab.answers())[2].match(/\d+/);
-  assert.doesNotMatch(await cardAt(lab, 1.9, "m1"), /only here/);
-  assert.match(await cardAt(lab, 9, "m1"), new RegExp(`; ${lost} writes only here`));
-  assert.doesNotMatch(await lab.card("m2"), /only here/);
-  assert.match(await lab.card("m3"), /only here/);
-  assert.match(await cardAt(lab, 15, "m1"), new RegExp(`^(?!.*only here).*has lost ${lost} writes`));
-  assert.doesNotMatch(await lab.card("m3"), /only here|lost/);
+  assert.doesNotMatch(await cardAt(lab, 1.9, "m1"), /write/);
+  assert.match(await cardAt(lab, 9, "m1"), new RegExp(`; ${lost} writes will be lost`));
+  assert.doesNotMatch(await lab.card("m2"), /write/);
+  assert.match(await lab.card("m3"), /^(?!.*lost).*writes without a copy/);
+  assert.match(await cardAt(lab, 15, "m1"), new RegExp(`^(?!.*will be).*has lost ${lost} writes`));
+  assert.doesNotMatch(await lab.card("m3"), /write/);
+});
+
+inLab("a master that was replaced is no witness against the others", SPLIT, async (lab) => {
+  await lab.page.locator("#lanes .loss").click();
+  assert.equal(await lab.page.locator(".is-suspected").count(), 0);
+});
+
+inLab("a client that is cut off shows, although no shard is down", drill('at = "2s", cut = "c1", for = "4s"'), async (lab) => {
+  const seen = async (seconds) => {
+    await lab.goTo(seconds);
+    return [await lab.page.locator(".writes .fails").count(), await lab.page.locator(".status").first().textContent()];
+  };
+  assert.deepEqual([await seen(1), await seen(4), await seen(9)], [[0, "takes writes"], [3, "c1 cannot write"], [0, "takes writes"]]);
 });
 
 inLab("a cut is a wall, an outline or a mark", drill(), async (lab) => {
@@ -54,10 +67,12 @@ inLab("an outage opens its story, and Next steps through that", drill('at = "1s"
   }
   await lab.page.locator(".story[open] button").first().click();
   assert.equal(await lab.words("#now"), "5.000 s");
+  await lab.goTo(6.5);
+  assert.equal(await lab.node("m1").locator(".of-wait").textContent(), "node-timeout: 0.5 s left");
   await lab.press("Next");
-  assert.match(await lab.card("m1"), /1 PFAIL, 2 needed/);
+  assert.match(await lab.card("m1"), /^(?!.*wait).*PFAIL on 1 master, 2 needed/);
   while ((await lab.card("m1")).includes("PFAIL")) await lab.press("Next");
-  assert.match(await lab.words("#last-line"), /Marking node m1 as failing/);
+  assert.match(await lab.words("#caption"), /The other masters mark m1 as FAIL/);
   await lab.press("Next");
   assert.match(await lab.card("r1"), /0 votes, 2 needed/);
 });
@@ -74,7 +89,7 @@ inLab("the selection can be healed, get a replica, and give slots away", SPLIT, 
   assert.equal(await lab.button("Heal").count(), 0);
   await lab.press("Move");
   assert.match(await cardAt(lab, 8, "m1"), /\b\d\d slots moved/);
-  assert.match(await cardAt(lab, 15, "m1"), /; 100.5460; 100 slots moved$/);
+  assert.match(await cardAt(lab, 15, "m1"), /; slots 100.5460; 100 slots moved$/);
 });
 
 inLab("Try applies a remedy beside the pinned original", SPLIT, async (lab) => {

@@ -1,6 +1,7 @@
 //! The library: drills that are part of redrill, so that they run in any folder. Each answers one question.
 
 pub(crate) mod findings;
+mod groups;
 
 /// A drill of the library. [`Drill::from_library`](crate::Drill::from_library) reads it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

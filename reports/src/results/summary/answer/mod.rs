@@ -14,7 +14,7 @@ mod verdict;
 
 use self::episode::Episode;
 use super::{Assessment, DrillOutcome, Invocation, RunSummary, Summary, command_line};
-use crate::results::facts::{ClusterFact, StoryFact};
+use crate::results::facts::{ClusterFact, Injected, ReplicaFact, StoryFact};
 use crate::results::measures::{Measures, Moment, RunFacts, lines};
 use crate::results::words::lead::Example;
 use crate::results::words::rows::Reader;
@@ -38,6 +38,8 @@ pub struct Answer {
     pub(crate) rows: Vec<Row>,
     pub(crate) outcome: DrillOutcome,
     pub(crate) has_lost_data: bool,
+    /// Whether the drill expects anything, in `[expect]` or of a step.
+    pub(crate) has_limits: bool,
     pub(crate) verdict: Vec<Said>,
 }
 
@@ -187,6 +189,8 @@ impl<'a> Assessment<'a> {
             rows: Vec::new(),
             outcome: self.outcome(),
             has_lost_data: self.has_lost_data(),
+            has_limits: self.limits > 0
+                || self.runs.iter().any(|run| !run.steps_expected.is_empty()),
             verdict: self.verdict(),
         };
         for row in self.rows(shown, &episode, asker) {
@@ -222,9 +226,17 @@ impl<'a> Assessment<'a> {
 impl Events {
     fn of(line: &[Moment], names: &Names) -> Self {
         let is_end = |moment: &&Moment| moment.fact == StoryFact::Cluster(ClusterFact::AllServe);
+        // "r1 starts, but cannot reach m1" has the step in it.
+        let starts_alone = line.iter().any(|moment| {
+            matches!(
+                moment.fact,
+                StoryFact::Replica(_, ReplicaFact::StartsAlone { .. })
+            )
+        });
+        let is_told = |moment: &Moment| matches!(&moment.fact, StoryFact::Fault(Injected::Start(nodes)) if starts_alone && nodes.len() == 1);
         let in_order = line
             .iter()
-            .filter(|moment| !is_end(moment))
+            .filter(|moment| !is_end(moment) && !is_told(moment))
             .chain(line.iter().filter(is_end));
         let mut subject = &[][..];
         let mut sentences = Vec::new();

@@ -74,6 +74,17 @@ export function showHtml(id, html) {
 }
 
 /**
+ * @param {string} id
+ * @param {string} text With backticks around keys and commands.
+ */
+export function showText(id, text) {
+  const box = find(id, HTMLElement);
+  if (box.dataset.text === text) return;
+  box.dataset.text = text;
+  box.replaceChildren(...text.split(/`([^`]*)`/).map((part, index) => (index % 2 ? element("code", "", part) : part)));
+}
+
+/**
  * The box around some elements, relative to another one.
  * @param {Element[]} elements
  * @param {Element} origin

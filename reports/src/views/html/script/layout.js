@@ -3,6 +3,8 @@
 import { element, find, findAll } from "./dom.js";
 
 export class Layout {
+  #hasWidths = false;
+
   /** @param {Moments} moments */
   constructor(moments) {
     const grid = find("grid", HTMLElement);
@@ -29,6 +31,17 @@ export class Layout {
       if (card.parentElement !== cell) cell.insertBefore(card, this.cards.slice(node).find((later) => later.parentElement === cell) ?? null);
     });
     this.rows.forEach((row, index) => (row.hidden = !rows.includes(index)));
+    if (!this.#hasWidths) this.#fitColumns();
+  }
+
+  /** A column is as wide as its fullest cell needs at first. */
+  #fitColumns() {
+    this.#hasWidths = true;
+    this.heads.forEach((head, column) => {
+      const cells = this.rows.map((row) => findAll(row, ".cell")[column]);
+      const most = Math.max(1, ...cells.map((cell) => (cell.closest(".folded") ? 0 : cell.children.length)));
+      for (const cell of [head, ...cells]) cell.style.flexGrow = String(most);
+    });
   }
 
   /**

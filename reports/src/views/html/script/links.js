@@ -17,7 +17,9 @@ export function drawLinks(moment, cards, buttons) {
     const { process, isInSync } = moment.states[node];
     if (master === null || process === "down" || moment.rows[master] !== moment.rows[node] || buttons[node].closest(".folded")) return [];
     const flows = isInSync && process === "running" && moment.states[master].process === "running" && moment.notes[node].every(({ topic }) => topic !== "sync");
-    return shape("path", { d: route(boxes[master], boxes[node], boxes), class: flows ? "flows" : "lags" });
+    const d = route(boxes[master], boxes[node], boxes);
+    const hasWrites = moment.flows.some((flow) => flow.node === master);
+    return [shape("path", { d, class: flows ? "flows" : "lags" }), ...(flows && hasWrites ? [shape("path", { d, class: "dots" })] : [])];
   });
   canvas.querySelector(".lines")?.replaceChildren(...paths);
 }

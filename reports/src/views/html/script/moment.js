@@ -41,7 +41,7 @@ export function versionAt(moments, us) {
   const { beliefs, states, rows, notes, splits, cutOff, elections, votes } = moments;
   const now = [beliefs, states, rows, notes, splits, cutOff, elections, votes].map((changes) => countUntil(changes, Math.max(us, moments.began)));
   const past = [elections, votes].map((changes) => countUntil(changes, us - ELECTION_SHOWN_US));
-  return [...now, ...past].join();
+  return [...now, ...past, moments.flows.findLastIndex((flow) => flow.us <= us)].join();
 }
 
 /**
@@ -78,6 +78,8 @@ export function momentAt(moments, time) {
   const isCutOff = moments.nodes.map(() => false);
   for (const [, node, is] of between(moments.cutOff, -1, us)) isCutOff[node] = is;
 
+  const flows = new Map(moments.flows.filter((flow) => flow.us <= us).map((flow) => [`${flow.client} ${flow.row}`, flow]));
+
   const since = us - ELECTION_SHOWN_US;
   return {
     states,
@@ -86,6 +88,7 @@ export function momentAt(moments, time) {
       return { master: master < 0 ? null : master, mark: MARKS[mark], epoch, slots: moments.slots[slots] };
     },
     split: between(moments.splits, -1, us).at(-1)?.[1] ?? null,
+    flows: [...flows.values()],
     rows: seats,
     notes: notes.map((own) => [...own.values()]),
     isCutOff,

@@ -1,10 +1,12 @@
 // The cluster at one moment. With one node selected, it is the cluster as that node believes it to be.
 
-import { cardOf, fillCard } from "./card.js";
+import { cardOf, fillCard, showWait } from "./card.js";
 import { find, findAll } from "./dom.js";
+import { drawFlows } from "./flows.js";
 import { Layout, contains } from "./layout.js";
 import { drawLinks } from "./links.js";
 import { momentAt, versionAt } from "./moment.js";
+import { NodeSearch } from "./search.js";
 import { drawWalls } from "./walls.js";
 
 export class Picture {
@@ -18,6 +20,9 @@ export class Picture {
   moment = null;
   /** @type {Lane[]} */
   #lanes = [];
+  /** @type {RunData["nodes"]} */
+  #nodes = [];
+  #search = new NodeSearch((nodes) => this.select({ nodes, clients: [] }));
   #us = 0;
   /** What is drawn. */
   #version = "";
@@ -44,7 +49,10 @@ export class Picture {
   }
 
   /** @param {RunData} data */
-  load({ moments, lanes }) {
+  load(data) {
+    const { moments, lanes, nodes } = data;
+    this.#search.load(data);
+    this.#nodes = nodes;
     this.#lanes = lanes;
     this.moments = moments;
     const places = JSON.stringify([moments?.grid, moments?.nodes, moments?.columns]);
@@ -64,6 +72,24 @@ export class Picture {
   showTime(us) {
     this.#us = us;
     if (this.#versionNow() !== this.#version) this.#drawAgain();
+    else this.#showWaits();
+  }
+
+  #showWaits() {
+    this.moment?.notes.forEach((notes, node) => {
+      const wait = notes.find(({ runs }) => runs);
+      if (wait && this.layout) showWait(this.layout.cards[node], wait, this.#us);
+    });
+  }
+
+  /** What the picture shows instead of the cluster as it is. */
+  caption() {
+    const { moments, moment } = this;
+    const observer = this.observer();
+    if (!moments || !moment) return "This cluster, or its history, is too large for a picture of each moment.";
+    if (observer === null || moment.states[observer].process === "down") return null;
+    const [{ name, address }, { epoch }] = [this.#nodes[observer], moment.states[observer]];
+    return `This is the cluster as ${name} (${address}) believes it to be, in its epoch ${epoch}. Escape shows all again.`;
   }
 
   #versionNow() {
@@ -84,6 +110,7 @@ export class Picture {
   /** @param {Selected} selected */
   select(selected) {
     this.selected = selected;
+    this.#search.clear();
     for (const { button, members } of this.layout?.choices ?? []) {
       button.setAttribute("aria-pressed", String(contains(selected, members)));
     }
@@ -108,17 +135,13 @@ export class Picture {
 
   #drawAgain() {
     const { moments, layout } = this;
-    const caption = find("caption", HTMLElement);
-    if (!moments || !layout) {
-      caption.textContent = "This cluster, or its history, is too large for a picture of each moment.";
-      return;
-    }
+    if (!moments || !layout) return;
     this.#version = this.#versionNow();
     const moment = (this.moment = momentAt(moments, this.#us));
     const chosen = this.observer();
     const observer = chosen !== null && moment.states[chosen].process !== "down" ? chosen : null;
     const cards = moments.nodes.map((name, node) => {
-      const card = cardOf(moments, moment, node, observer);
+      const card = cardOf(moments, moment, node, observer, this.#nodes[node].address);
       fillCard(layout.cards[node], name, card);
       return card;
     });
@@ -126,22 +149,10 @@ export class Picture {
     this.#statuses().forEach((part, row) => {
       Object.assign(findAll(layout.rows[row], ".status")[0], { className: `status ${part?.look}`, textContent: part?.words ?? "" });
     });
-    caption.textContent = captionOf(moments, moment, chosen);
+    this.#showWaits();
+    drawFlows(observer === null ? moment.flows : [], layout);
     drawLinks(moment, cards, layout.cards);
     drawWalls(moment.split, layout);
     this.#hooks.onPicture?.();
   }
-}
-
-/**
- * @param {Moments} moments
- * @param {Moment} moment
- * @param {number | null} observer
- */
-function captionOf(moments, moment, observer) {
-  if (observer === null) return moment.split?.words ?? "Each node as it sees itself. Select one to see the cluster as it believes it to be.";
-  const name = moments.nodes[observer];
-  const { process, epoch } = moment.states[observer];
-  if (process === "down") return `${name} is down, so it believes nothing. Each node is shown as it sees itself.`;
-  return `The cluster as ${name} believes it to be. Its current epoch is ${epoch}. Escape shows all again.`;
 }

@@ -1,14 +1,11 @@
 // One run on a page: the picture of the cluster, its stories, the strip and the timeline, all at the same time.
 
 import { mountTimeline } from "../report.js";
-import { element, find } from "./dom.js";
+import { find, showText } from "./dom.js";
 import { Picture } from "./picture.js";
 import { Player } from "./player.js";
 import { Stories } from "./story.js";
 import { Strip } from "./strip.js";
-
-/** Of the lines within this time, the one that matters most is shown. */
-const TOGETHER_US = 3000;
 
 export class RunView {
   /** @type {Timeline} */
@@ -24,7 +21,7 @@ export class RunView {
     this.data = data;
     /** @type {Player} */
     this.player = new Player(data.opens ?? this.tellingTime() ?? data.origin, (us) => this.#showTime(us), () => this.#stops());
-    this.picture = new Picture(hooks, () => this.#showLine());
+    this.picture = new Picture(hooks, () => this.#showCaption());
     this.#strip = new Strip(data, hooks, (us, story) => {
       if (story) {
         hooks.onStory?.();
@@ -58,14 +55,12 @@ export class RunView {
     this.player.load(this.data);
   }
 
-  /** The events of the open story, each suspicion and vote, and outside the story's time the important ones of the log. */
+  /** The events of the open story and of the captions, and each suspicion and vote. */
   #stops() {
-    const told = this.#stories.times();
-    const logged = this.#timeline.events().flatMap(({ important, time }) => (important ? time : []));
-    const others = logged.filter((us) => us < Math.min(...told) || us > Math.max(...told) + TOGETHER_US);
+    const told = [...this.#stories.times(), ...this.data.captions.flatMap(({ us, isEvent }) => (isEvent ? us : []))];
     const { notes = [], elections = [] } = this.data.moments ?? {};
     const counts = [...notes.filter(([, , topic, note]) => topic === "suspected" && note), ...elections].map(([us]) => us);
-    return [...told, ...counts, ...others].map((us) => Math.ceil(us / 1000) * 1000).sort((one, other) => one - other);
+    return [...told, ...counts].map((us) => Math.ceil(us / 1000) * 1000).sort((one, other) => one - other);
   }
 
   /** @param {number} us */
@@ -74,18 +69,14 @@ export class RunView {
     find("now", HTMLOutputElement).value = now;
     find("time", HTMLInputElement).setAttribute("aria-valuetext", now);
     for (const part of [this.#timeline, this.#strip, this.#stories, this.picture]) part.showTime(us);
-    this.#showLine();
+    this.#showCaption();
   }
 
-  /** The last line of the selected node, or else the last important one of all. */
-  #showLine() {
-    const observer = this.picture.observer();
-    const past = this.#timeline.events().filter(({ time, node, important }) => {
-      return time >= this.data.origin && time <= this.player.us && (observer === null ? important : node === observer);
-    });
-    const [line] = past.filter(({ time }) => time > past[past.length - 1].time - TOGETHER_US).sort((one, other) => one.rank - other.rank);
-    const box = find("last-line", HTMLElement);
-    const words = line ? `${this.#timeline.at(line.time)} ${this.data.nodes[line.node]?.name ?? "drill"}: ${line.text}` : "";
-    if (box.title !== words) box.replaceChildren(element("span", "log", (box.title = words)));
+  #showCaption() {
+    const own = this.picture.caption();
+    const last = this.data.captions.findLast(({ us }) => us <= this.player.us);
+    const time = !own && last?.isEvent ? `${((last.us - this.data.origin) / 1e6).toFixed(1)} s ` : "";
+    showText("caption-time", time);
+    showText("caption-text", own ?? last?.text ?? "");
   }
 }

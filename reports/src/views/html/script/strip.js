@@ -5,6 +5,8 @@ import { clickedData, element, find, findAll, place } from "./dom.js";
 /** Pixels. */
 const BAR_HEIGHT = 20;
 const TICK_WIDTH = 70;
+/** The lab has a button before each bar. */
+export const BUTTON_WIDTH = 18;
 
 /** Further faults have no label, and share one more row. */
 const MOST_BAR_ROWS = 3;
@@ -98,11 +100,11 @@ export class Strip {
       const row = [labelled, ends.findIndex((end) => end <= left), MOST_BAR_ROWS].find((found) => found >= 0) ?? 0;
       if (labelled < 0) labels[index].remove();
       const end = Math.max(right, labelled < 0 ? 0 : start + widths[index]);
-      if (row < MOST_BAR_ROWS) ends[row] = end + 3;
+      if (row < MOST_BAR_ROWS) ends[row] = end + (this.#hooks.onStrip ? BUTTON_WIDTH : 3);
       const box = new DOMRect(left, row * BAR_HEIGHT, right - left, BAR_HEIGHT - 2);
       place(labels[index], start, box.y);
       holder.prepend(Object.assign(place(element("div", ""), box.x, box.y, box.width, box.height), { title: bar.words }));
-      return { ...bar, box, width: end - left };
+      return { ...bar, box, width: end - left, start: row === MOST_BAR_ROWS ? null : labelled < 0 ? left : Math.min(left, start) };
     });
     this.#track.style.height = `${Math.max(BAR_HEIGHT - 2, ...drawn.map(({ box }) => box.bottom))}px`;
     return drawn;

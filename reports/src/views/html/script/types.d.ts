@@ -10,6 +10,9 @@ interface Moments {
   grid: string;
   /** By node. */
   columns: number[];
+  hosts: (string | null)[];
+  /** The node that takes the writes of a client for a row, from this time on. `null`: they fail. */
+  flows: Flow[];
   rows: [time: number, node: number, row: number][];
   /** Names. */
   nodes: string[];
@@ -26,17 +29,31 @@ interface Moments {
   votes: [time: number, voter: number, candidate: number, isGranted: boolean][];
 }
 
+interface Flow {
+  us: number;
+  client: number;
+  row: number;
+  node: number | null;
+}
+
+interface Caption {
+  us: number;
+  text: string;
+  isEvent: boolean;
+}
+
 /** A line on a card. Its gauge has `of` boxes. */
 interface Note {
   topic: string;
   words: string;
   done: number;
   of: number;
+  /** The start and the end of a countdown, which comes before the words. */
+  runs?: [number, number];
 }
 
 interface Split {
   label: string;
-  words: string;
   /** The one with the most masters first. */
   sides: Selected[];
 }
@@ -74,21 +91,12 @@ interface RunData {
   bars: Bar[];
   /** By row. */
   lanes: Lane[];
+  /** The first is from the start. */
+  captions: Caption[];
   run: [number, number];
-  nodes: { name: string }[];
+  nodes: { name: string; address: string }[];
   /** `null` if the cluster or its history is too large. */
   moments: Moments | null;
-}
-
-interface LogEvent {
-  time: number;
-  /** -1 if it is about no node. */
-  node: number;
-  important: boolean;
-  /** The lowest matters most. */
-  rank: number;
-  text: string;
-  note: string;
 }
 
 /** Where the strip has drawn a fault. */
@@ -96,12 +104,13 @@ interface DrawnBar extends Bar {
   box: DOMRect;
   /** That of its label too. */
   width: number;
+  /** Where it or its label begins. `null` if other bars share its place. */
+  start: number | null;
 }
 
 interface Timeline {
   load(data: RunData): void;
   showTime(us: number): void;
-  events(): LogEvent[];
   /** A time as its axis writes it. */
   at(us: number): string;
 }
@@ -126,6 +135,7 @@ interface Moment {
   states: NodeState[];
   belief(observer: number, peer: number): Belief;
   split: Split | null;
+  flows: Flow[];
   /** By node. */
   rows: number[];
   notes: Note[][];

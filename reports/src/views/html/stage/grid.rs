@@ -21,6 +21,8 @@ pub(super) struct Row {
     pub(super) title: String,
     /// Several shards share it, and its cards have only a name.
     pub(super) is_folded: bool,
+    /// About its placement.
+    pub(super) warning: Option<String>,
 }
 
 pub(super) struct Grid {
@@ -34,7 +36,7 @@ impl Row {
     pub(super) fn of_shard(name: &str) -> Self {
         Self {
             title: format!("shard {name}"),
-            is_folded: false,
+            ..Self::default()
         }
     }
 
@@ -42,13 +44,14 @@ impl Row {
         Self {
             title: format!("{shards} more shards"),
             is_folded: true,
+            warning: None,
         }
     }
 
     pub(super) fn of_spares() -> Self {
         Self {
             title: "other nodes".to_owned(),
-            is_folded: false,
+            ..Self::default()
         }
     }
 }
@@ -92,7 +95,7 @@ impl Grid {
             }
             @for (index, row) in self.rows.iter().enumerate() {
                 div.shard.folded[row.is_folded] {
-                    div.label { b { (row.title) } " " span.status {} }
+                    div.label { b { (row.title) } " " span.status {} @if let Some(warning) = &row.warning { " " span.warning { (warning) } } }
                     @for column in 0..self.columns.len() { div.cell { (cell(index, column)) } }
                 }
             }

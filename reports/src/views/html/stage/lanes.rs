@@ -2,19 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use redrill_sim::trace::{FaultKind, FaultSource, NodeNumber, Trace};
+use redrill_sim::trace::{ClientNumber, FaultKind, FaultSource, NodeNumber, Trace};
 use rustc_hash::FxHashSet;
 use serde::Serialize;
 
+use super::flows::{EARLY_US, Flows};
 use super::seats::Seats;
 use crate::drawing::model::Model;
 use crate::history::{Cause, History, Outage, Span, State};
 use crate::results::measures::{Measures, Story, StoryEventKind};
+use crate::results::words::list;
 use crate::text::counted;
 use crate::views::html::stories::key;
 
 /// A lane with more leaves out those that are shorter than this part of the run, which is less than a pixel.
 const MOST_OUTAGES: usize = 2000;
+
+const MOST_NAMED: usize = 3;
 
 #[derive(Serialize)]
 pub(super) struct Bar {
@@ -47,6 +51,8 @@ struct Part {
 #[serde(rename_all = "kebab-case")]
 enum Look {
     Served,
+    /// Served, but not for all clients.
+    Partly,
     /// Only because of another shard.
     Stopped,
     Losing,
@@ -120,7 +126,12 @@ pub(super) fn bars(history: &History<'_>, model: &Model) -> Vec<Bar> {
 }
 
 /// By row. Nodes without a shard have a lane only if they got slots, and these had an outage.
-pub(super) fn all(history: &History<'_>, seats: &Seats<'_>, measures: &Measures) -> Vec<Lane> {
+pub(super) fn all(
+    history: &History<'_>,
+    seats: &Seats<'_>,
+    flows: &Flows,
+    measures: &Measures,
+) -> Vec<Lane> {
     let lanes = seats
         .grid
         .rows
@@ -160,7 +171,14 @@ pub(super) fn all(history: &History<'_>, seats: &Seats<'_>, measures: &Measures)
             let has_slots = index < seats.shown.len() || row.is_folded || !outages.is_empty();
             has_slots.then(|| Lane {
                 title: row.title.clone(),
-                parts: parts(history, measures, &outages, end_us, row.is_folded),
+                parts: parts(
+                    history,
+                    measures,
+                    &outages,
+                    &flows.failures(index, end_us),
+                    end_us,
+                    row.is_folded,
+                ),
                 losses: losses.collect(),
             })
         });
@@ -188,6 +206,7 @@ fn parts(
     history: &History<'_>,
     measures: &Measures,
     outages: &[&Outage],
+    failures: &[(Span, ClientNumber)],
     end_us: u64,
     is_folded: bool,
 ) -> Vec<Part> {
@@ -198,7 +217,9 @@ fn parts(
             .map(|stretch| stretch.span)
             .chain([outage.span])
     });
-    let all = spans.chain([Span::new(history.times.formed_us, end_us)]);
+    let all = spans
+        .chain(failures.iter().map(|(span, _)| *span))
+        .chain([Span::new(history.times.formed_us, end_us)]);
     let borders: BTreeSet<u64> = all.flat_map(|span| [span.from_us, span.to_us]).collect();
     let mut parts: Vec<Part> = Vec::new();
     let mut later = outages.iter().peekable();
@@ -210,13 +231,7 @@ fn parts(
         }));
         open.retain(|outage| outage.span.to_us > from);
         let present = open.iter().map(|outage| (look(outage, span), *outage));
-        let mut part = Part {
-            from,
-            to,
-            look: Look::Served,
-            words: "takes writes".to_owned(),
-            story: None,
-        };
+        let mut part = served(history, span, failures);
         if let Some(((look, words), outage)) = present.clone().max_by_key(|((look, _), _)| *look) {
             let alike = present
                 .filter(|((other, _), _)| *other == look)
@@ -248,6 +263,28 @@ fn parts(
         }
     }
     parts
+}
+
+fn served(history: &History<'_>, span: Span, failures: &[(Span, ClientNumber)]) -> Part {
+    let failing = failures.iter().filter(|(own, _)| {
+        own.from_us <= span.from_us && span.to_us <= own.to_us && span.length_us() > EARLY_US
+    });
+    let clients = &history.trace.header.clients;
+    let names: Vec<&str> = failing
+        .filter_map(|(_, client)| Some(clients.get(usize::from(*client))?.name.as_str()))
+        .collect();
+    let (look, words) = match names.len() {
+        0 => (Look::Served, "takes writes".to_owned()),
+        1..=MOST_NAMED => (Look::Partly, format!("{} cannot write", list(&names))),
+        count => (Look::Partly, format!("{count} clients cannot write")),
+    };
+    Part {
+        from: span.from_us,
+        to: span.to_us,
+        look,
+        words,
+        story: None,
+    }
 }
 
 fn story_of<'m>(
@@ -282,8 +319,8 @@ fn look(outage: &Outage, span: Span) -> (Look, &'static str) {
         Some(State::Serving) | None => return (Look::Down, "down"),
     };
     match cause {
-        Cause::NoQuorum => (Look::Stopped, "stopped, no quorum"),
-        Cause::NoCoverage => (Look::Stopped, "stopped, other slots are down"),
+        Cause::NoQuorum => (Look::Stopped, "CLUSTERDOWN: no majority"),
+        Cause::NoCoverage => (Look::Stopped, "CLUSTERDOWN: sees a failed shard"),
         Cause::Dead => (Look::Down, "master is down"),
         Cause::Stalled(_) => (Look::Down, "master is paused"),
         Cause::Unreachable | Cause::CutOff => (Look::Down, "master is cut off"),

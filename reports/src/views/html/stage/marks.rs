@@ -56,6 +56,11 @@ impl Marks {
                     Some(Note::plain(format!("new pod on {host}"))),
                 );
             }
+            if let Event::Process { node, .. } = record.event
+                && model.node(node).is_some_and(|now| now.has_moved)
+            {
+                notes.set(node, Topic::Address, Some(Note::plain("a new address")));
+            }
             piles.observe(&model, &network, index, &record.event, &mut notes);
             if let Event::Node {
                 node,

@@ -18,7 +18,6 @@ use crate::results::words::list;
 #[derive(PartialEq, Serialize)]
 pub(super) struct Split {
     label: &'static str,
-    words: String,
     sides: Vec<Side>,
 }
 
@@ -71,7 +70,7 @@ impl Network {
         for side in &sides {
             self.mark_links(model, side, notes);
         }
-        let split = (sides.len() > 1).then(|| self.split(model, sides));
+        let split = (sides.len() > 1).then(|| self.split(sides));
         if self.splits.last().and_then(|(_, last)| last.as_ref()) != split.as_ref() {
             self.splits.push((record.at_us, split));
         }
@@ -116,35 +115,14 @@ impl Network {
         sides
     }
 
-    fn split(&self, model: &ClusterModel<'_>, sides: Vec<Side>) -> Split {
-        let names = sides.iter().map(|side| {
-            let clients = side
-                .clients
-                .iter()
-                .map(|client| model.header().clients[usize::from(*client)].name.clone());
-            let nodes: Vec<_> = side.nodes.iter().map(|node| model.name(*node)).collect();
-            list(&if nodes.is_empty() {
-                clients.collect()
-            } else {
-                nodes
-            })
-        });
-        let names = names.collect::<Vec<_>>().join(" | ");
+    fn split(&self, sides: Vec<Side>) -> Split {
         let is_only_bus = sides[0]
             .nodes
             .iter()
             .zip(&sides[1].nodes)
             .any(|(one, other)| self.reaches(*one, *other));
-        let (label, what) = if is_only_bus {
-            ("bus cut", "cluster bus")
-        } else {
-            ("cut", "network")
-        };
-        Split {
-            label,
-            words: format!("The {what} is split: {names}."),
-            sides,
-        }
+        let label = if is_only_bus { "bus cut" } else { "cut" };
+        Split { label, sides }
     }
 
     /// Of the two ends of a link, the one that has lost more links gets the mark.

@@ -12,11 +12,17 @@ pub(super) enum Topic {
     Fault,
     Pod,
     Links,
+    Address,
+    /// The node-timeout runs, or has run out.
+    Wait,
     Suspected,
     Failed,
     Sync,
     Slots,
+    /// Writes that only lack a second copy.
     Writes,
+    /// Writes that will be lost.
+    Doomed,
     Lost,
 }
 
@@ -26,6 +32,9 @@ pub(super) struct Note {
     /// So many of the `of` boxes of its gauge are filled.
     pub(super) done: usize,
     pub(super) of: usize,
+    /// The start and the end of a countdown, which comes before the words.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) runs: Option<[u64; 2]>,
 }
 
 pub(super) type Change = (u64, NodeNumber, Topic, Option<Note>);
@@ -48,6 +57,7 @@ impl Note {
             words: words.into(),
             done,
             of,
+            runs: None,
         }
     }
 }
@@ -67,7 +77,8 @@ impl Notes {
             .last
             .get(&(node, topic))
             .map(|index| &mut self.changes[*index]);
-        let is_count = matches!(topic, Topic::Writes | Topic::Slots) && note.is_some();
+        let is_count =
+            matches!(topic, Topic::Writes | Topic::Doomed | Topic::Slots) && note.is_some();
         match last {
             None if note.is_none() => {}
             Some((.., old)) if *old == note => {}
@@ -84,7 +95,15 @@ impl Notes {
         }
     }
 
+    /// All piles of writes get the scale of the largest.
     pub(super) fn in_order(mut self) -> Vec<Change> {
+        let piles = self.changes.iter_mut();
+        let piles = piles.filter(|(_, _, topic, _)| matches!(topic, Topic::Writes | Topic::Doomed));
+        let piles: Vec<&mut Note> = piles.filter_map(|(.., note)| note.as_mut()).collect();
+        let largest = piles.iter().map(|pile| pile.done).fold(0, usize::max);
+        for pile in piles {
+            pile.of = largest;
+        }
         sort_by_key(&mut self.changes, |(at_us, ..)| *at_us);
         self.changes
     }

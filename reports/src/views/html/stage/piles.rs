@@ -16,14 +16,13 @@ use crate::history::replication::{changes_replicas, replicated_masters};
 use crate::text::counted;
 use crate::views::html::RunReport;
 
-const WRITES_PER_BLOCK: u64 = 5;
-const MOST_BLOCKS: u64 = 20;
-
 #[derive(Default)]
 struct Pile {
     kept: u64,
     never_replicated: u64,
     lost_otherwise: u64,
+    /// They had a copy, and are lost with it. The pile has them once it has another write that is lost.
+    lost_with_copy: u64,
     /// Those that are gone already.
     gone: u64,
     /// A write that was sent until then may have reached a replica, also if it was acknowledged later.
@@ -95,7 +94,8 @@ impl Piles {
                 }
                 (Some(_), 0) => Some(&mut pile.lost_otherwise),
                 (None, 0) => Some(&mut pile.kept),
-                (_, 1..) => None,
+                (Some(_), 1..) => Some(&mut pile.lost_with_copy),
+                (None, 1..) => None,
             };
             if let Some(count) = count.filter(|_| model.header().has(Evidence::Replication)) {
                 *count += 1;
@@ -148,7 +148,7 @@ impl Piles {
             if is_replica || self.replicated.contains(node) && model.connectivity.is_running(*node)
             {
                 pile.kept = 0;
-                pile.lost_otherwise = 0;
+                pile.lost_with_copy += std::mem::take(&mut pile.lost_otherwise);
                 pile.show(*node, notes);
             }
         }
@@ -157,15 +157,17 @@ impl Piles {
 
 impl Pile {
     fn show(&self, node: NodeNumber, notes: &mut Notes) {
-        let count = self.kept + self.never_replicated + self.lost_otherwise;
-        let blocks = count.div_ceil(WRITES_PER_BLOCK).min(MOST_BLOCKS) as usize;
-        let note = (count > 0).then(|| {
-            Note::gauge(
-                format!("{} only here", counted(count, "write")),
-                blocks,
-                blocks,
-            )
-        });
-        notes.set(node, Topic::Writes, note);
+        let doomed = match self.never_replicated + self.lost_otherwise {
+            0 => 0,
+            alone => alone + self.lost_with_copy,
+        };
+        for (topic, count, words) in [
+            (Topic::Writes, self.kept, "without a copy"),
+            (Topic::Doomed, doomed, "will be lost"),
+        ] {
+            let words = format!("{} {words}", counted(count, "write"));
+            let note = (count > 0).then(|| Note::gauge(words, count as usize, count as usize));
+            notes.set(node, topic, note);
+        }
     }
 }

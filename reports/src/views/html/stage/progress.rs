@@ -56,6 +56,10 @@ impl<'a> Progress<'a> {
         if let Event::Node { node, fact } = event {
             if let Some(peer) = judged_peer(model, fact) {
                 self.show_suspicion(model, peer, notes);
+            } else if let Fact::Role { .. } = fact {
+                for (peer, _) in model.nodes() {
+                    self.show_suspicion(model, peer, notes);
+                }
             }
             self.follow_sync(*node, fact);
             self.show_sync(model, network, *node, notes);
@@ -86,16 +90,21 @@ impl<'a> Progress<'a> {
             .iter()
             .filter(|(_, now)| now.view.peer(peer).failed)
             .count();
-        let masters = doubting.iter().filter(|(node, now)| now.view.votes(*node));
-        let suspicion = masters
-            .clone()
-            .next()
-            .filter(|_| failed == 0)
-            .map(|(_, first)| {
-                let needed = quorum(first.view.voters().into());
-                let count = masters.count();
-                Note::gauge(format!("{count} PFAIL, {needed} needed"), count, needed)
-            });
+        let mut masters = doubting.iter().filter(|(node, _)| is_voter(model, *node));
+        let suspicion = match masters.next() {
+            Some((_, first)) if failed == 0 => {
+                let (count, needed) = (1 + masters.count(), quorum(first.view.voters().into()));
+                let words = format!(
+                    "PFAIL on {}, {needed} needed",
+                    counted(count as u64, "master")
+                );
+                Some(Note::gauge(words, count, needed))
+            }
+            Some(_) | None => None,
+        };
+        let is_unnoticed = suspicion.is_none() && failed == 0;
+        let wait = self.wait(peer, model.now_us());
+        notes.set(peer, Topic::Wait, wait.filter(|_| is_unnoticed));
         notes.set(peer, Topic::Suspected, suspicion);
         notes.set(
             peer,
@@ -103,6 +112,20 @@ impl<'a> Progress<'a> {
             (failed > 0)
                 .then(|| Note::plain(format!("FAIL on {}", counted(failed as u64, "node")))),
         );
+    }
+
+    /// Of a master that the others miss.
+    fn wait(&self, node: NodeNumber, now_us: u64) -> Option<Note> {
+        let nodes = &self.history.nodes;
+        let absence = nodes.absence_at(node, now_us)?;
+        let from_us = absence.span.from_us;
+        let ends_us = from_us + nodes.timeout_us(from_us);
+        // After its failover, its peers can forget it.
+        let waits = absence.is_missed && self.history.slots.owners(now_us).contains(&node);
+        waits.then(|| Note {
+            runs: Some([from_us, ends_us]),
+            ..Note::plain("timeout over, no PFAIL yet")
+        })
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "few facts matter here")]
@@ -197,6 +220,13 @@ impl<'a> Progress<'a> {
             words.filter(|words| !words.is_empty()).map(Note::plain),
         );
     }
+}
+
+/// A master that was replaced still takes itself for one, but its reports do not count.
+fn is_voter(model: &ClusterModel<'_>, node: NodeNumber) -> bool {
+    let agreeing = model.nodes().filter(|(_, now)| now.view.votes(node));
+    model.node(node).is_some_and(|own| own.view.votes(node))
+        && 2 * agreeing.count() >= model.header().nodes.len()
 }
 
 /// The new value of [`Move::open`], if a fact changes it.

@@ -19,8 +19,10 @@ const MOST_IN_HEAD: usize = 4;
 
 pub(super) struct Seats<'a> {
     header: &'a Header,
-    /// The names that the drill gives them, by node.
-    hosts: Option<&'a [Option<String>]>,
+    /// The names that the drill gives them, by node. Only the lab has them, and there groups can be selected.
+    named_hosts: Option<&'a [Option<String>]>,
+    /// By node.
+    pub(super) hosts: Vec<Option<String>>,
     pub(super) grid: Grid,
     /// The first masters of the shards with a row of their own, by row.
     pub(super) shown: Vec<NodeNumber>,
@@ -32,7 +34,7 @@ impl<'a> Seats<'a> {
     pub(super) fn of(
         history: &History<'a>,
         model: &Model,
-        hosts: Option<&'a [Option<String>]>,
+        named_hosts: Option<&'a [Option<String>]>,
     ) -> Self {
         let header = &history.trace.header;
         let all: Vec<_> = (0..)
@@ -40,12 +42,12 @@ impl<'a> Seats<'a> {
             .filter(|(_, node)| !node.slots.is_empty())
             .map(|(number, _)| number)
             .collect();
-        let shown = least_healthy(history, model, all.clone());
-        let mut rows: Vec<_> = shown
-            .iter()
-            .map(|shard| Row::of_shard(model.short_name(*shard)))
-            .collect();
-        rows.extend((shown != all).then(|| Row::folded(all.len() - shown.len())));
+        let places = places(header, named_hosts.unwrap_or_default());
+        let hosts: Vec<_> = places.iter().map(|place| place.host.clone()).collect();
+        let mut on_one_host = all.clone();
+        on_one_host.retain(|shard| is_on_one_host(header, &hosts, *shard));
+        let shown = least_healthy(history, model, all.clone(), &on_one_host);
+        let mut rows = rows(model, &all, &shown, &on_one_host);
         let row_of: Vec<usize> = (0..)
             .zip(&header.nodes)
             .map(|(number, node)| {
@@ -59,7 +61,7 @@ impl<'a> Seats<'a> {
             })
             .collect();
         rows.extend(row_of.contains(&rows.len()).then(Row::of_spares));
-        let mut grid = Grid::new(rows, places(header, hosts.unwrap_or_default()));
+        let mut grid = Grid::new(rows, places);
         for client in &header.clients {
             let zone = zone_name(header, client.zone);
             if grid.columns.iter().all(|column| column.zone != zone) {
@@ -71,6 +73,7 @@ impl<'a> Seats<'a> {
         }
         Self {
             header,
+            named_hosts,
             hosts,
             grid,
             shown,
@@ -85,13 +88,13 @@ impl<'a> Seats<'a> {
 
     fn head(&self, column: usize) -> Markup {
         let Self { header, grid, .. } = self;
-        let Place { zone, host } = &grid.columns[column];
+        let zone = &grid.columns[column].zone;
         let nodes = |is_in: &dyn Fn(usize) -> bool| {
             (0..header.nodes.len())
                 .filter(|node| is_in(*node))
                 .collect::<Vec<_>>()
         };
-        let host_of = |node: usize| self.hosts?.get(node)?.as_ref();
+        let host_of = |node: usize| self.hosts[node].as_ref();
         let own = nodes(&|node| grid.column_of[node] == column);
         let hosts: BTreeSet<_> = own.iter().filter_map(|node| host_of(*node)).collect();
         let clients: Vec<_> = (0..header.clients.len())
@@ -101,13 +104,12 @@ impl<'a> Seats<'a> {
             .iter()
             .all(|earlier| earlier.zone != *zone);
         html! {
-            (self.group("zone", zone, &nodes(&|node| grid.columns[grid.column_of[node]].zone == *zone), &clients))
+            @if is_first { (self.group("zone", zone, &nodes(&|node| grid.columns[grid.column_of[node]].zone == *zone), &clients)) }
             @for host in hosts.iter().filter(|_| hosts.len() <= MOST_IN_HEAD) {
                 (self.group("host", host, &nodes(&|node| host_of(node) == Some(host)), &[]))
             }
-            @if let Some(host) = host.as_ref().filter(|_| hosts.is_empty()) { span.group { "host " (host) } }
             @for client in clients.iter().filter(|_| is_first && clients.len() <= MOST_IN_HEAD) {
-                button.client type="button" disabled[self.hosts.is_none()] data-nodes="[]" data-clients={ "[" (client) "]" } {
+                button.client type="button" disabled[self.named_hosts.is_none()] data-nodes="[]" data-clients={ "[" (client) "]" } {
                     "client " (header.clients[*client].name)
                 }
             }
@@ -115,11 +117,54 @@ impl<'a> Seats<'a> {
     }
 
     fn group(&self, kind: &str, name: &str, nodes: &[usize], clients: &[usize]) -> Markup {
+        let mut named = self.named_hosts.iter().copied().flatten().flatten();
+        let is_address = kind == "host" && named.all(|host| host != name);
+        let selector = if is_address {
+            name.to_owned()
+        } else {
+            format!("{kind}:{name}")
+        };
         html! {
-            button.group type="button" disabled[self.hosts.is_none()] data-selector={ (kind) ":" (name) }
+            button.group type="button" disabled[self.named_hosts.is_none()] data-selector=(selector)
                 data-nodes=(format!("{nodes:?}")) data-clients=(format!("{clients:?}")) { (kind) " " (name) }
         }
     }
+}
+
+fn rows(
+    model: &Model,
+    all: &[NodeNumber],
+    shown: &[NodeNumber],
+    on_one_host: &[NodeNumber],
+) -> Vec<Row> {
+    let row = |shard: &NodeNumber| Row {
+        warning: on_one_host
+            .contains(shard)
+            .then(|| "all on one host".to_owned()),
+        ..Row::of_shard(model.short_name(*shard))
+    };
+    let mut rows: Vec<Row> = shown.iter().map(row).collect();
+    if shown != all {
+        let folded = on_one_host
+            .iter()
+            .filter(|shard| !shown.contains(shard))
+            .count();
+        rows.push(Row {
+            warning: (folded > 0).then(|| format!("{folded} with all on one host")),
+            ..Row::folded(all.len() - shown.len())
+        });
+    }
+    rows
+}
+
+/// Whether a master has replicas, and all of them on its own host.
+fn is_on_one_host(header: &Header, hosts: &[Option<String>], master: NodeNumber) -> bool {
+    let own = &hosts[usize::from(master)];
+    let nodes = header.nodes.iter().zip(hosts);
+    let mut replicas = nodes
+        .filter(|(node, _)| node.replica_of == Some(master))
+        .peekable();
+    own.is_some() && replicas.peek().is_some() && replicas.all(|(_, host)| host == own)
 }
 
 /// Those that get a row of their own, in their order.
@@ -127,6 +172,7 @@ fn least_healthy(
     history: &History<'_>,
     model: &Model,
     mut shards: Vec<NodeNumber>,
+    on_one_host: &[NodeNumber],
 ) -> Vec<NodeNumber> {
     if shards.len() <= MOST_ROWS {
         return shards;
@@ -151,6 +197,7 @@ fn least_healthy(
         Reverse((
             own.map(|outage| outage.length.us).max(),
             hit.contains(shard),
+            on_one_host.contains(shard),
         ))
     });
     shards.truncate(MOST_ROWS - 1);

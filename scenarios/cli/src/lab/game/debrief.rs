@@ -3,7 +3,7 @@
 use redrill::Drill;
 use redrill::internal::Depth;
 use redrill::reports::advice::Advice;
-use redrill::reports::html::{Attempt, debrief};
+use redrill::reports::html::{Attempt, Debrief};
 use redrill::reports::summary::RunSummary;
 
 use super::NO_GAME;
@@ -57,7 +57,8 @@ pub(super) fn finish(lab: &Lab) -> Result<(), String> {
         if state.wanted() != played {
             return Err("the game has changed meanwhile. Press Finish again".to_owned());
         }
-        state.game.as_mut().ok_or(NO_GAME)?.debrief = Some(debrief(&title, &attempts));
+        state.game.as_mut().ok_or(NO_GAME)?.debrief =
+            Some(Debrief::new(&title, exercise.lesson, &attempts));
         Ok(())
     })
 }

@@ -7,9 +7,13 @@ use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::lab::tours::STORY_KEYS;
+
 /// In its steps, `MASTER` and `REPLICAS` are one shard, and `MOST` is a majority of the masters. `OTHERS` lacks only `MASTER`.
 struct Kind {
     title: &'static str,
+    /// It must be true for any cluster.
+    lesson: &'static str,
     /// A step that looks harmless until the fault.
     trap: Option<&'static str>,
     fault: &'static str,
@@ -24,6 +28,7 @@ const HOST_IS_GONE: &str = "crash = MASTER\nhow = 'power-off'\nreturns = 'never'
 const KINDS: [Kind; 8] = [
     Kind {
         title: "The host of a master is gone",
+        lesson: "A replica takes over by itself, soon after cluster-node-timeout. Wait for that, and leave the replicas running: they have the only copies.",
         trap: None,
         fault: HOST_IS_GONE,
         lasts: None,
@@ -31,6 +36,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master pauses",
+        lesson: "A pause that is shorter than cluster-node-timeout ends by itself, without a failover. A restart can only lose what the master has in memory.",
         trap: None,
         fault: "stall = MASTER\nhow = 'sigstop'",
         lasts: Some(8),
@@ -38,6 +44,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "Most masters are killed",
+        lesson: "An election needs most of the masters. Without them, CLUSTER FAILOVER TAKEOVER on the replicas keeps their data. A master that you start instead has only what was on its disk, and its replicas then copy that.",
         trap: None,
         fault: "crash = MOST",
         lasts: None,
@@ -45,6 +52,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master is killed while its replicas are down",
+        lesson: "Only files are left of this shard. A replica that starts now has never reached its master, so it does not take over by itself. Start the node with the newest files.",
         trap: Some("crash = REPLICAS"),
         fault: "crash = MASTER",
         lasts: None,
@@ -52,6 +60,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master is killed, and its replicas have cluster-replica-no-failover",
+        lesson: "Such a replica never takes over by itself. CLUSTER FAILOVER FORCE promotes it with its data. A master that you start instead has only what was on its disk.",
         trap: Some("run = 'CONFIG SET cluster-replica-no-failover yes'\non = REPLICAS"),
         fault: "crash = MASTER",
         lasts: None,
@@ -59,6 +68,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master gets too low a maxmemory",
+        lesson: "A master that answers OOM is alive, so no replica takes over. The error names the setting to change.",
         trap: None,
         fault: "run = 'CONFIG SET maxmemory 1'\non = MASTER",
         lasts: None,
@@ -69,6 +79,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master with min-replicas-to-write loses its replicas",
+        lesson: "A master that answers NOREPLICAS is alive, so no failover helps. Start a replica, or lower min-replicas-to-write.",
         trap: Some("run = 'CONFIG SET min-replicas-to-write 1'\non = MASTER"),
         fault: "crash = REPLICAS",
         lasts: None,
@@ -76,6 +87,7 @@ const KINDS: [Kind; 8] = [
     },
     Kind {
         title: "A master is cut off from the other nodes",
+        lesson: "The other nodes replace it by themselves. Until it notices that it is alone, it takes writes that are then lost. WAIT or min-replicas-to-write limits that loss.",
         trap: None,
         fault: "partition = [MASTER, OTHERS]",
         lasts: Some(40),
@@ -83,14 +95,10 @@ const KINDS: [Kind; 8] = [
     },
 ];
 
-/// They say what happens to a cluster, and not what it is.
-const DROPPED_KEYS: [&str; 7] = [
-    "name", "question", "step", "weather", "expect", "sweep", "exam",
-];
-
 #[derive(Clone)]
 pub(super) struct Exercise {
     pub(super) title: &'static str,
+    pub(super) lesson: &'static str,
     pub(super) text: String,
     pub(super) duration_ms: u32,
     pub(super) fault_ms: u32,
@@ -128,7 +136,7 @@ impl Exercise {
         let duration_ms = 75_000 + 6 * timeout_ms;
         let reacts_ms = fault_ms + 2 * timeout_ms + 10_000;
         let mut keys: Table = drill.keys();
-        keys.retain(|key, _| !DROPPED_KEYS.contains(&key));
+        keys.retain(|key, _| !STORY_KEYS.contains(&key));
         keys.insert("duration".into(), format!("{duration_ms}ms").into());
         let mut text = keys.to_string();
         text.extend(kind.trap.map(|trap| step(fault_ms - 1000, trap)));
@@ -140,6 +148,7 @@ impl Exercise {
         let [reflex_title, reflex] = kind.reflex;
         Ok(Self {
             title: kind.title,
+            lesson: kind.lesson,
             text_with_reflex: text.clone() + &step(reacts_ms, reflex),
             text,
             duration_ms,

@@ -9,6 +9,7 @@ mod exercises;
 use std::sync::Arc;
 
 use redrill::Drill;
+use redrill::reports::html::Debrief;
 use serde::Deserialize;
 
 use self::exercises::Exercise;
@@ -53,8 +54,7 @@ pub(super) struct Game {
     exercise: Exercise,
     pub(super) now_ms: u32,
     actions: Vec<Action>,
-    /// HTML.
-    pub(super) debrief: Option<String>,
+    pub(super) debrief: Option<Debrief>,
     /// For edits after the debrief.
     pub(super) backup: Backup,
     outside: Outside,
@@ -103,6 +103,8 @@ pub(super) fn play(lab: &Lab, chosen: Move) -> Result<(), String> {
     match chosen {
         Move::Begin { number } => lab.change(|state| state.begin(number)),
         Move::Advance { by_ms } => lab.change(|state| {
+            // The player must not spend time that they cannot see.
+            let by_ms = if state.is_shown() { by_ms } else { 0 };
             state.game.as_mut().ok_or(NO_GAME)?.advance(by_ms);
             Ok(())
         }),

@@ -9,6 +9,9 @@ export const AFTER_STEP_US = 100_000;
 /** @type {Record<string, string>} */
 const ACTION_KEYS = { k: "kill", s: "stall", c: "cut", h: "heal" };
 
+/** The lengths that a fault can have, besides one that follows the node-timeout. */
+const LENGTHS_MS = [2000, 5000, 20_000, 60_000];
+
 /** The form proposes to move so many. */
 const SLOTS_MOVED = 100;
 
@@ -18,6 +21,7 @@ const SLOTS_MOVED = 100;
  * @property {import("run/run.js").RunView} view
  * @property {() => number} atMs The present time in the drill.
  * @property {(step: number) => boolean} canResize
+ * @property {() => void} onFault The user has caused one.
  */
 
 /** @param {Bench} bench */
@@ -29,6 +33,7 @@ export function mountActions(bench) {
   find("add-replica", HTMLButtonElement).addEventListener("click", () => {
     act(bench, [{ kind: "add-replica", master: selectors(bench)[0], atMs: bench.atMs() }]);
   });
+  find("its-host", HTMLButtonElement).addEventListener("click", () => bench.view.picture.select({ nodes: onItsHost(bench), clients: [] }));
   find("move-slots", HTMLButtonElement).addEventListener("click", () => moveSlots(bench));
   find("lasts", HTMLSelectElement).addEventListener("change", () => showActions(bench));
   const picture = find("picture", HTMLElement);
@@ -37,6 +42,28 @@ export function mountActions(bench) {
     const button = ACTION_KEYS[event.key] && find(ACTION_KEYS[event.key], HTMLButtonElement);
     if (button && button.offsetWidth && !event.ctrlKey && !event.metaKey && !event.altKey) button.click();
   });
+}
+
+/**
+ * By default, a fault outlasts a failover.
+ * @param {number} timeoutMs
+ */
+export function offerLengths(timeoutMs) {
+  const lasts = find("lasts", HTMLSelectElement);
+  const usualMs = Math.max(Math.ceil(timeoutMs / 500) * 1000 + 10_000, 20_000);
+  if (lasts.dataset.usual === String(usualMs)) return;
+  lasts.dataset.usual = String(usualMs);
+  const all = [...new Set([...LENGTHS_MS, usualMs])].sort((one, other) => one - other);
+  lasts.replaceChildren(...all.map((ms) => new Option(`for ${ms / 1000} s`, String(ms), false, ms === usualMs)), new Option("for good", ""));
+}
+
+/**
+ * The nodes on the host of the one that is selected alone.
+ * @param {Bench} bench
+ */
+function onItsHost({ view: { picture } }) {
+  const [hosts, node] = [picture.moments?.hosts ?? [], picture.observer()];
+  return hosts.flatMap((host, other) => (node !== null && host !== null && host === hosts[node] ? other : []));
 }
 
 /** @param {Bench} bench */
@@ -49,6 +76,7 @@ export function showActions(bench) {
   const isMaster = masters(bench).some(({ node }) => node === bench.view.picture.observer());
   for (const id of ["kill", "stall", "start"]) find(id, HTMLElement).hidden = !selected.nodes.length;
   for (const id of ["add-replica", "move-slots"]) find(id, HTMLElement).hidden = !isMaster;
+  find("its-host", HTMLElement).hidden = onItsHost(bench).length < 2;
   find("heal", HTMLElement).hidden = !healing(bench).length;
   find("stall", HTMLButtonElement).disabled = lastsMs() === null;
   // In a folded row, the buttons would cover other nodes.
@@ -62,10 +90,10 @@ export function showActions(bench) {
  * @param {Bench} bench
  * @param {Fault} fault
  */
-export function cause(bench, fault) {
+export async function cause(bench, fault) {
   const isOfNetwork = fault === "cut" || fault === "partition";
   const targets = selectors(bench).filter((target) => isOfNetwork || !bench.view.data.moments?.clients.includes(target));
-  act(bench, [{ kind: "fault", fault, targets, atMs: bench.atMs(), lastsMs: lastsMs() }]);
+  if (await act(bench, [{ kind: "fault", fault, targets, atMs: bench.atMs(), lastsMs: lastsMs() }])) bench.onFault();
 }
 
 /**
@@ -75,11 +103,12 @@ export function cause(bench, fault) {
 async function act({ view: { picture, player }, server }, edits) {
   player.pause();
   const worked = await Promise.all(edits.map((edit) => server.send({ request: "edit", edit })));
-  if (worked.includes(false)) return;
+  if (worked.includes(false)) return false;
   // The buttons are about to be hidden, and would drop the focus.
   if (document.activeElement?.closest(".actions")) find("play", HTMLButtonElement).focus();
   picture.select({ nodes: [], clients: [] });
   player.go(player.us + AFTER_STEP_US);
+  return true;
 }
 
 /**

@@ -58,7 +58,6 @@ export function showEditor(state, isNew) {
   text.ariaInvalid = String(!state.isValid);
   if (isNew) text.scrollTop = 0;
   find("backup", HTMLElement).textContent = state.backup;
-  find("command", HTMLElement).textContent = state.command;
 
   const list = find("mistakes", HTMLElement);
   const count = Math.min(state.text.split("\n").length, MOST_NUMBERED);

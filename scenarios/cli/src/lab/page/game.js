@@ -1,13 +1,17 @@
 // Game day. The lab keeps its clock, and sends only the past.
 
-import { element, find, showHtml } from "run/dom.js";
+import { find, showHtml } from "run/dom.js";
 import { showTab } from "./tabs.js";
+import { drawTraffic } from "./traffic.js";
 
 const TICK_MS = 250;
 const SKIP_MS = 5000;
+const INPUTS = ["tick", "skip", "finish", "send", "power-start", "power-stop"];
 
 export class GameDay {
   #isSecret = false;
+  /** Whether the page has seen the first moment of this game. */
+  #hasBegun = false;
   #timer = 0;
   #server;
 
@@ -54,8 +58,14 @@ export class GameDay {
       this.#isSecret = game !== null;
       showTab(game ? "tab-console" : "tab-why");
       showObserved({ seconds: [], errors: "", log: "" }, 1);
-      find(game ? "tick" : "tab-why", HTMLElement).focus();
+      find("clock", HTMLOutputElement).value = "Preparing…";
+      this.#hasBegun = false;
+      if (!game) find("tab-why", HTMLElement).focus();
     }
+    const begins = !this.#hasBegun && Boolean(game?.observed);
+    this.#hasBegun ||= begins;
+    for (const id of INPUTS) find(id, HTMLButtonElement).disabled = game !== null && !this.#hasBegun;
+    if (begins) find("tick", HTMLElement).focus();
     if (!game || game.nowMs >= game.endMs) this.#run(false);
     if (!game) return;
     find("game-title", HTMLElement).textContent = `Game ${game.number}`;
@@ -79,15 +89,7 @@ export class GameDay {
  * @param {number} length Of the game, in seconds.
  */
 function showObserved({ seconds, errors, log }, length) {
-  const most = Math.max(1, ...seconds.map(([ok, failed]) => ok + failed));
-  const columns = seconds.map((counts) => {
-    const parts = [element("i", "ok"), element("i", "failed")];
-    parts.forEach((part, index) => (part.style.height = `${(100 * counts[index]) / most}%`));
-    const column = element("div", "", ...parts);
-    column.style.width = `${100 / length}%`;
-    return column;
-  });
-  find("traffic", HTMLElement).replaceChildren(...columns);
+  drawTraffic(seconds, length);
   showHtml("errors", errors);
   showHtml("logs", log);
 }

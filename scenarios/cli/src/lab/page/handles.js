@@ -1,6 +1,7 @@
 // Handles on the faults of the strip: drag a fault or its end, or use the arrow keys.
 
 import { element, find, place } from "run/dom.js";
+import { BUTTON_WIDTH } from "run/strip.js";
 import { newGesture } from "./server.js";
 
 /** A drag changes times in steps of this, and an arrow key by ten times as much. */
@@ -12,7 +13,7 @@ const LEAST_WIDTH = 14;
 export class Handles {
   /**
    * By step. They stay while the strip is drawn again, and so do the focus and a drag.
-   * @type {Map<number, {bar: DrawnBar, whole: HTMLElement, end: HTMLElement}>}
+   * @type {Map<number, {bar: DrawnBar, whole: HTMLElement, end: HTMLElement, remove: HTMLElement}>}
    */
   #steps = new Map();
   /** @type {DrillState["handles"]} */
@@ -43,15 +44,19 @@ export class Handles {
       const width = Math.max(this.allowed[step].canResize ? box.width : bar.width, LEAST_WIDTH);
       place(handle.whole, box.x, box.y, width, box.height);
       place(handle.end, box.x + width - LEAST_WIDTH / 2, box.y, LEAST_WIDTH, box.height);
+      place(handle.remove, (bar.start ?? 0) - BUTTON_WIDTH, box.y, BUTTON_WIDTH, box.height);
+      handle.remove.hidden = bar.start === null;
+      handle.remove.title = handle.remove.ariaLabel = `Remove step ${step + 1}`;
       handle.whole.title = `Step ${step + 1}: ${bar.words}. Drag it, or use the arrow keys. Delete removes it.`;
       handle.end.title = `The end of step ${step + 1}. Drag it, or use the arrow keys.`;
       handle.end.hidden = !this.allowed[step].canResize;
     }
-    for (const [step, { whole, end }] of this.#steps) {
+    for (const [step, { whole, end, remove }] of this.#steps) {
       if (shown.has(step) || this.#isHeld) continue;
-      if (document.activeElement === whole || document.activeElement === end) find("time", HTMLElement).focus({ preventScroll: true });
-      whole.remove();
-      end.remove();
+      for (const button of [whole, end, remove]) {
+        if (document.activeElement === button) find("time", HTMLElement).focus({ preventScroll: true });
+        button.remove();
+      }
       this.#steps.delete(step);
     }
   }
@@ -61,7 +66,8 @@ export class Handles {
    * @param {DrawnBar} bar
    */
   #create(step, bar) {
-    const handle = { bar, whole: element("button", "handle"), end: element("button", "handle end") };
+    const handle = { bar, whole: element("button", "handle"), end: element("button", "handle end"), remove: element("button", "remove", "×") };
+    handle.remove.addEventListener("click", () => this.#server.send({ request: "edit", edit: { kind: "remove", step } }));
     /** @type {() => (byMs: number) => Edit} */
     const move = () => (byMs) => ({ kind: "move", step, byMs });
     /** @type {() => (byMs: number) => Edit} */
@@ -71,7 +77,7 @@ export class Handles {
     };
     this.#listen(handle.whole, step, move);
     this.#listen(handle.end, step, resize);
-    find("faults", HTMLElement).append(handle.whole, handle.end);
+    find("faults", HTMLElement).append(handle.whole, handle.end, handle.remove);
     this.#steps.set(step, handle);
     return handle;
   }

@@ -10,7 +10,7 @@ export function mountSeeds(server) {
   for (const request of /** @type {const} */ (["pin", "unpin"])) {
     find(request, HTMLButtonElement).addEventListener("click", () => server.send({ request }));
   }
-  for (const id of ["points", "headline"]) {
+  for (const id of ["points", "other-seeds"]) {
     find(id, HTMLElement).addEventListener("click", (event) => {
       const { seed, pinned } = event.target instanceof HTMLElement ? event.target.dataset : {};
       if (seed) server.send({ request: "show", seed, pinned: pinned === "true" });
@@ -73,9 +73,9 @@ function plot({ current, pinned, seed }, measure, index) {
  * @param {string} name
  * @param {Variant} variant
  */
-function describe(name, { difference, passes, headline, answers }) {
+function describe(name, { difference, passes, verdict, answers }) {
   const settings = difference ? `: ${difference}` : "";
   const rows = (answers ?? []).map(([question, answer]) => element("li", "", element("span", "note", question), " ", answer));
-  const verdict = headline ? element("p", passes ? "valid" : "invalid", `These runs ${passes ? "pass" : "do not pass"}: ${headline}`) : "";
-  return element("div", "variant", name && element("p", "", element("b", "", name), settings), verdict, element("ul", "", ...rows));
+  const words = verdict ? element("p", passes ? "" : "invalid", verdict) : "";
+  return element("div", "variant", name && element("p", "", element("b", "", name), settings), words, element("ul", "", ...rows));
 }

@@ -1,6 +1,6 @@
 // The bar at the top: the library, three settings, undo and redo.
 
-import { counted, find, findAll } from "run/dom.js";
+import { counted, element, find, findAll } from "run/dom.js";
 
 /**
  * @param {import("./server.js").Server} server
@@ -13,7 +13,10 @@ export function mountSettings(server, setup) {
   }
   const library = find("library", HTMLSelectElement);
   library.hidden = !setup.library.length;
-  library.append(...setup.library.map(({ name, question }) => new Option(`${name}: ${question}`, name)));
+  for (const { title, drills } of setup.library) {
+    const group = element("optgroup", "", ...drills.map(({ name, question }) => new Option(`${question} (${name})`, name)));
+    library.append(Object.assign(group, { label: title }));
+  }
   library.addEventListener("change", () => {
     if (library.value) server.send({ request: "library", name: library.value });
   });
@@ -51,9 +54,12 @@ export function mountSettings(server, setup) {
  * @param {Setup} setup
  * @param {number} nodes
  */
-export function showSettings(state, { fileName }, nodes) {
-  const facts = [state.isSaved ? fileName : `${fileName}, not saved`, counted(nodes, "node"), state.current.engine, `node-timeout ${state.current.nodeTimeout / 1000} s`];
-  find("cluster", HTMLElement).textContent = facts.join(" · ");
+export function showSettings(state, { fileName, hasFile }, nodes) {
+  const { nodeTimeout, assumesTimeout } = state.current;
+  const file = hasFile ? [state.isSaved ? fileName : `${fileName}, not saved`] : [];
+  const facts = [...file, counted(nodes, "node"), state.current.engine, `node-timeout ${nodeTimeout / 1000} s${assumesTimeout ? " (assumed)" : ""}`];
+  const summary = find("cluster", HTMLElement);
+  summary.textContent = summary.title = facts.join(" · ");
   const timeout = find("node-timeout", HTMLInputElement);
   // While the user types a number, other changes of the state must not replace it.
   if (document.activeElement !== timeout) timeout.valueAsNumber = state.current.nodeTimeout;

@@ -5,7 +5,7 @@ interface Setup {
   hasFile: boolean;
   hasServers: boolean;
   engines: string[];
-  library: { name: string; question: string }[];
+  library: { title: string; drills: { name: string; question: string }[] }[];
   plotted: { name: string; meaning: string }[];
   seeds: number;
 }
@@ -40,7 +40,9 @@ interface DrillState {
   question: string | null;
   comment: string | null;
   backup: string | null;
-  /** These two are HTML. */
+  tours: string[];
+  /** These three are HTML. */
+  grade: string | null;
   debrief: string | null;
   remedies: string | null;
   searchStage: string | null;
@@ -75,13 +77,16 @@ interface Variant {
   /** Its keys that the other variant does not have. */
   difference: string | null;
   nodeTimeout: number;
+  assumesTimeout: boolean;
+  /** Its `[expect]`, as TOML. */
+  limits: string | null;
   persistence: string;
   engine: string;
-  /** HTML for the headline of the page, when several seeds have run. */
-  top: string | null;
+  /** HTML, when several seeds have run. */
+  otherSeeds: string | null;
   /** These three are about all runs so far. */
   passes: boolean;
-  headline: string | null;
+  verdict: string | null;
   answers: [question: string, answer: string][] | null;
   /** Each has a value for each of `Setup.plotted`, unless that is unknown. */
   points: { seed: string; values: ({ value: number; words: string } | null)[] }[];
@@ -98,7 +103,7 @@ interface Exchange {
 
 interface RunPicture {
   /** The first five are HTML, in which the server has escaped all names. */
-  texts: { headline: string; answers: string; why: string; repair: string; legend: string; canRepair: boolean; traceHash: string };
+  texts: { headline: string; answers: string; why: string; repair: string; legend: string; canRepair: boolean; isCalm: boolean; traceHash: string };
   data: RunData;
 }
 
@@ -128,6 +133,8 @@ type LabRequest =
   | { request: "edit"; edit: Edit; gesture?: number }
   | { request: "text"; text: string; gesture: number }
   | { request: "library"; name: string }
+  | { request: "tour"; tour: string }
+  | { request: "cluster"; text: string }
   | { request: "show"; seed: string; pinned: boolean }
   | { request: "ask"; node: string; command: string; atMs: number }
-  | { request: "undo" | "redo" | "repair" | "pin" | "unpin" | "save" | "downloaded" };
+  | { request: "undo" | "redo" | "make-test" | "repair" | "pin" | "unpin" | "save" | "downloaded" };
