@@ -226,7 +226,6 @@ fn of_replies(replies: &Replies<'_>) -> Vec<Diagnostic> {
 
 impl RealCluster {
     /// What `INFO` and `CLUSTER INFO` show without a list of nodes.
-    #[doc(hidden)]
     #[must_use]
     pub fn examine_replies(&self) -> Vec<Diagnostic> {
         let ask = self.ask_all("Let redrill ask all nodes, or give it the output of CLUSTER NODES");
