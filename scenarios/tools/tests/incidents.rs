@@ -874,6 +874,38 @@ fn the_silence_of_a_master_does_not_last_until_an_election_that_it_hears_of_at_o
 }
 
 #[test]
+fn the_pause_to_tune_for_begins_before_a_mark_that_lacked_a_quorum() {
+    let command = |stop: &str| {
+        let folder = tempfile::tempdir().unwrap();
+        let old = "1 M Node configuration loaded, I'm ID1\n1 M Ready to accept connections\n3 M Cluster state changed: ok
+            140 M Configuration change detected. Reconfiguring myself as a replica of ID2";
+        let other = format!(
+            "1 M Node configuration loaded, I'm ID3\n3 M Cluster state changed: ok\n{stop}"
+        );
+        let new =
+            "1 S Node configuration loaded, I'm ID2\n3 S Cluster state changed: ok
+            130 S FAIL message received from ID3 about ID1\n131 S Failover election won: I'm the new master.
+            140 M Clear FAIL state for node ID1: master without slots is reachable again.";
+        for (name, log) in [("old.log", old), ("new.log", new), ("other.log", &other)] {
+            fs::write(folder.path().join(name), written(log)).unwrap();
+        }
+        let incident = explain(&read(&[folder.path().to_owned()]));
+        let steps = incident
+            .diagnostics
+            .iter()
+            .flat_map(|found| &found.next_steps);
+        let mut commands = steps.flat_map(|step| &step.commands);
+        commands
+            .find(|command| command.contains("tune"))
+            .unwrap()
+            .clone()
+    };
+    assert_says(&command(""), "--pause 33s");
+    let stop = "110 M Cluster state changed: fail\n129 M Cluster state changed: ok";
+    assert_says(&command(stop), "--pause 53s");
+}
+
+#[test]
 fn a_cut_fail_message_is_used_or_named_and_proves_no_lost_quorum() {
     let said = |rest: &str| {
         said_about(&format!(

@@ -446,15 +446,34 @@ impl Analysis {
             None => deciding_steps(self.name(who), silence.suspect),
         };
         if silence.is_proved {
-            cause
-                .next_steps
-                .push(tuning_for_silence(silence, timeout_ms));
+            cause.next_steps.push(tuning_for_silence(
+                silence,
+                self.first_sign_ms(silence),
+                timeout_ms,
+            ));
         }
         let (reason, sign) = match blocker {
             Some((blocker, sign)) => (blocker.reason.to_owned(), Some(sign)),
             None => self.reason_for_suspect(silence),
         };
         (cause, reason, Vec::from_iter(sign))
+    }
+
+    /// Without a quorum, the FAIL mark comes long after the nodes have stopped.
+    fn first_sign_ms(&self, silence: &Silence) -> Option<i64> {
+        let mark_ms = silence.mark?.at_ms();
+        let stops = self.episodes.iter().flat_map(|episode| &episode.stops);
+        let during = stops.filter(|stop| {
+            stop.to
+                .is_none_or(|to| to.at_ms() >= mark_ms - RECONNECTS_MS)
+        });
+        let since_ms = silence.before.map_or(i64::MIN, |before| before.at_ms());
+        let starts_ms = during.map(|stop| stop.from.at_ms());
+        Some(
+            starts_ms
+                .filter(|ms| *ms > since_ms)
+                .fold(mark_ms, i64::min),
+        )
     }
 
     fn reason_for_suspect(&self, silence: &Silence) -> (String, Option<Sign>) {
@@ -533,13 +552,15 @@ fn deciding_steps(name: &str, suspect: Option<Suspect>) -> Vec<NextStep> {
     ]
 }
 
-/// With the lower bound of the pause, `tune` would clear the timeout that has just failed. So it gets the longest that fits.
-fn tuning_for_silence(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
+/// With the lower bound of the pause, `tune` would clear the timeout that has just failed. So it gets a generous estimate.
+fn tuning_for_silence(
+    silence: &Silence,
+    first_sign_ms: Option<i64>,
+    timeout_ms: Option<i64>,
+) -> NextStep {
     let default_ms = (Config::default().node_timeout_us() / 1000).cast_signed();
     let woke_ms = silence.woke.at_ms();
-    let marked_ms = silence
-        .mark
-        .map_or(silence.beyond_timeout_ms, |mark| woke_ms - mark.at_ms());
+    let marked_ms = first_sign_ms.map_or(silence.beyond_timeout_ms, |ms| woke_ms - ms);
     // A ping is due each half timeout, and the timeout counts from it.
     let mut pause_ms = marked_ms.max(0) + timeout_ms.unwrap_or(default_ms) * 3 / 2;
     if let Some(before) = silence
@@ -549,7 +570,7 @@ fn tuning_for_silence(silence: &Silence, timeout_ms: Option<i64>) -> NextStep {
         pause_ms = pause_ms.min(woke_ms - before.at_ms());
     }
     let which = match timeout_ms {
-        Some(_) => "for it. It can have lasted this long",
+        Some(_) => "for it. This time is an estimate from the logs",
         None => "for it. This time assumes the default node-timeout; --config gives yours",
     };
     tuning_step(which, pause_ms)
