@@ -190,7 +190,7 @@ impl Remedies {
         all
     }
 
-    /// Writes stop for as long as either the nodes or the clients say.
+    /// Writes stop for as long as the clients say. An outage also has the time in which writes are taken and then lost.
     fn table(&self) -> String {
         let is_shown = |harm: &Harm| {
             self.remedies
@@ -218,7 +218,9 @@ impl Remedies {
             .chain(rows)
         {
             let [outage, gap] = [Harm::OutageMs, Harm::WriteGapMs].map(|harm| means[&harm]);
-            let stop = if gap.value >= outage.value + Harm::WriteGapMs.least() {
+            let stop = if gap.value > 0.0
+                && (gap.value - outage.value).abs() >= Harm::WriteGapMs.least()
+            {
                 gap
             } else {
                 outage
