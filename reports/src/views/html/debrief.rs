@@ -6,6 +6,7 @@ use super::grade::Grade;
 use super::lead;
 use super::sections::{Column, table};
 use crate::experiments::remedies::Harm;
+use crate::results::measures::Measures;
 use crate::results::summary::RunSummary;
 
 #[derive(Debug)]
@@ -57,7 +58,7 @@ fn comparison(title: &str, attempts: &[Attempt]) -> String {
                     Err(why) => { td colspan="2" { (why) } }
                 }
             }
-            @if attempt.run.as_ref().is_ok_and(|run| Harm::OutageMs.of(run).at_least && Harm::LostWrites.is_in(run)) {
+            @if attempt.run.as_ref().is_ok_and(has_lost_at_end) {
                 tr { td.note colspan="3" { "This includes what was lost when the end of the game started the dead nodes." } }
             }
             @if !attempt.cautions.is_empty() { tr { td.note colspan="3" { (attempt.cautions.join(" ")) } } }
@@ -69,4 +70,9 @@ fn comparison(title: &str, attempts: &[Attempt]) -> String {
         Column::Number("Lost writes"),
     ];
     html! { h2 { (title) } (table(&columns, &rows)) }.into_string()
+}
+
+fn has_lost_at_end(run: &RunSummary) -> bool {
+    let facts = run.measures.as_ref().and_then(Measures::facts);
+    facts.is_some_and(|facts| facts.losses().any(|lost| lost.is_by_last_restart))
 }

@@ -23,6 +23,7 @@ pub(super) enum Grade<'a> {
     /// The player's run, or all others, could not be measured.
     Unknown,
     StillDown {
+        own: Score<'a>,
         best: Score<'a>,
     },
     LostMore {
@@ -89,7 +90,7 @@ impl<'a> Grade<'a> {
         };
         let later_ms = own.outage.value - best.outage.value;
         if own.outage.at_least {
-            Self::StillDown { best }
+            Self::StillDown { own, best }
         } else if own.loses_more(best) {
             Self::LostMore { own, best }
         } else if best.loses_more(own) || later_ms < -SAME_MS {
@@ -119,7 +120,14 @@ impl<'a> Grade<'a> {
             Self::Unknown => {
                 return "There is no reference answer to compare yours with.".to_owned();
             }
-            Self::StillDown { best } => {
+            Self::StillDown { own, best } if own.loses_more(best) => {
+                return format!(
+                    "The outage had not ended when the game did, and you lost {}. The best answer was: {}.",
+                    lost(own),
+                    best.title
+                );
+            }
+            Self::StillDown { best, .. } => {
                 return format!(
                     "The outage had not ended when the game did. The best answer was: {}.",
                     best.title

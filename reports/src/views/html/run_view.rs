@@ -30,7 +30,7 @@ const KEYS: [(&str, &str); 7] = [
     ("down", "takes none"),
     ("stopped", "stopped by another shard"),
     ("loss", "writes are lost"),
-    ("after", "faults are undone"),
+    ("after", "after the drill"),
 ];
 
 /// What a page needs to show another run. The texts are HTML.

@@ -88,7 +88,7 @@ impl Document {
     }
 
     /// On the cluster that the command line has named.
-    pub(super) fn text_of(&self, drill: &LibraryDrill) -> Result<String, Rejection> {
+    pub(super) fn text_of(&self, drill: &LibraryDrill) -> Result<String, String> {
         if self.changes.is_empty() {
             return Ok(drill.text.to_owned());
         }
@@ -98,7 +98,11 @@ impl Document {
             &self.changes,
             self.servers.clone(),
         )
-        .map_err(Rejection::Invalid)?;
+        .map_err(|invalid| Rejection::Invalid(invalid).in_words())?;
+        // Two nodes would stand for the zone, and the page has no place for that warning.
+        if read.scenario().cluster.zones.len() < 2 && drill.text.contains("\"zone:") {
+            return Err("it has no zones. Name them with `redrill import --zone`".to_owned());
+        }
         Ok(merged(&read).unwrap_or_else(|| drill.text.to_owned()))
     }
 

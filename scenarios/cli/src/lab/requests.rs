@@ -94,9 +94,10 @@ impl Request {
             Self::Library { name } => {
                 let drill = LibraryDrill::named(&name).ok_or("the library has no such drill")?;
                 lab.change(|state| {
-                    let text = state.document.text_of(&drill).map_err(|why| {
-                        format!("{name} does not fit your cluster: {}", why.in_words())
-                    })?;
+                    let text = state
+                        .document
+                        .text_of(&drill)
+                        .map_err(|why| format!("{name} does not fit your cluster: {why}"))?;
                     state.open(text)
                 })
             }

@@ -64,6 +64,8 @@ inLab("a pasted cluster opens with its addresses, and a host can be killed", {},
   await lab.button("host 192.0.2.1").click();
   await lab.press("Kill");
   assert.match(await lab.text(), /crash = "192.0.2.1"/);
+  await lab.choose("#library", "az-loss");
+  assert.match(await lab.notice(), /has no zones/);
   await lab.choose("#library", "kill-master");
   assert.match(await lab.card("m1"), /192.0.2.1:6379/);
 });
@@ -71,7 +73,7 @@ inLab("a pasted cluster opens with its addresses, and a host can be killed", {},
 inLab("a search finds a node by its address, and the first kill outlasts its failover", {}, async (lab) => {
   await lab.type(nodes(11));
   await lab.page.locator("#node-search").fill("192.0.2.10");
-  assert.equal(await lab.words("#found"), "Found m10");
+  assert.match(await lab.words("#found"), /^Found m10, master, \d+.\d+/);
   await lab.press("Kill");
   assert.match(await lab.words("#headline"), /m10's shard.*Nothing was lost.*r10 took over/);
 });

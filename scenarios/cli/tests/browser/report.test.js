@@ -52,7 +52,7 @@ for (const out of ["one", "three"]) {
     assert.match(await report.card("r1"), /replica of m1; 127.0.0.1:7003; link up/);
     await report.goTo(12);
     assert.match(await report.card("r1"), /^r1; master; .*; slots 0.5460/);
-    assert.match(await report.card("m1"), /cut off from the majority.*FAIL on 5/);
+    assert.match(await report.card("m1"), /cut off from the majority.*FAIL by 5/);
     await report.node("m1").click();
     assert.match(await report.card("r1"), /replica of m1.*PFAIL/);
   });
@@ -67,7 +67,7 @@ async function cutOffAt(report, seconds) {
 inReport("the half with most of the masters is not cut off, and its FAIL marks show", { out: "halves" }, async (report) => {
   assert.deepEqual(await cutOffAt(report, 1), []);
   assert.deepEqual(await cutOffAt(report, 12), ["m3", "r1", "r2"]);
-  assert.match(await report.card("m3"), /cut off from the majority.*FAIL on 3/);
+  assert.match(await report.card("m3"), /cut off from the majority.*FAIL by 3/);
   assert.deepEqual(await cutOffAt(report, 18), []);
 });
 

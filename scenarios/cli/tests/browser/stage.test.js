@@ -70,7 +70,7 @@ inLab("an outage opens its story, and Next steps through that", drill('at = "1s"
   await lab.goTo(6.5);
   assert.equal(await lab.node("m1").locator(".of-wait").textContent(), "node-timeout: 0.5 s left");
   await lab.press("Next");
-  assert.match(await lab.card("m1"), /^(?!.*wait).*PFAIL on 1 master, 2 needed/);
+  assert.match(await lab.card("m1"), /^(?!.*wait).*PFAIL from 1 master, 2 needed/);
   while ((await lab.card("m1")).includes("PFAIL")) await lab.press("Next");
   assert.match(await lab.words("#caption"), /The other masters mark m1 as FAIL/);
   await lab.press("Next");
@@ -96,7 +96,7 @@ inLab("Try applies a remedy beside the pinned original", SPLIT, async (lab) => {
   await lab.rest();
   await lab.press("Try clients use WAIT 1");
   assert.equal((await lab.answers())[2], "no");
-  assert.match(await lab.words("#variants"), /Pinned: no workload.wait-for-replicas.*Now: workload.wait-for-replicas=1/);
+  assert.match(await lab.words("#variants"), /Pinned: no workload.wait-for-replicas.*Now: workload.wait-for-replicas=1/s);
 });
 
 inLab("a failed run prints the command for its seed, and Share saves the moment", { ...SPLIT, words: ["--seed", "33", "--set", "expect.failovers=max == 0"] }, async (lab, browser) => {

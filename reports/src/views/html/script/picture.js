@@ -22,7 +22,10 @@ export class Picture {
   #lanes = [];
   /** @type {RunData["nodes"]} */
   #nodes = [];
-  #search = new NodeSearch((nodes) => this.select({ nodes, clients: [] }));
+  #search = new NodeSearch((nodes) => {
+    this.select({ nodes, clients: [] });
+    return nodes.length === 1 ? this.layout?.cards[nodes[0]].title.split("; ").slice(0, 3).join(", ") : undefined;
+  });
   #us = 0;
   /** What is drawn. */
   #version = "";

@@ -10,6 +10,9 @@ const READING_MS = 24;
 const [SHORTEST_HOLD_MS, LONGEST_HOLD_MS] = [1200, 3600];
 const USUAL_SPEED = 2;
 
+/** It waits so long after the event, when all nodes have heard of it. */
+const SETTLED_US = 50_000;
+
 export class Player {
   #first = 0;
   #last = 0;
@@ -49,7 +52,7 @@ export class Player {
 
   /** @param {RunData} data */
   load({ origin: first, ended, run: [, last], captions }) {
-    this.#events = captions.filter(({ isEvent }) => isEvent);
+    this.#events = captions.flatMap((caption) => (caption.isEvent ? { ...caption, us: caption.us + SETTLED_US } : []));
     this.#first = first;
     this.#last = last;
     this.#stop = Math.floor((ended - BEFORE_END_US) / 1000) * 1000;

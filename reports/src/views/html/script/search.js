@@ -13,12 +13,11 @@ export class NodeSearch {
    */
   #words = [];
 
-  /** @param {(nodes: number[]) => void} onFound */
+  /** @param {(nodes: number[]) => string | undefined} onFound Returns what the card of a single node says. */
   constructor(onFound) {
     this.#field.addEventListener("input", () => {
       const found = this.#find(this.#field.value.trim().toLowerCase());
-      onFound(found);
-      const names = found.length === 1 ? this.#words[found[0]][0] : counted(found.length, "node");
+      const names = onFound(found) ?? counted(found.length, "node");
       find("found", HTMLElement).textContent = this.#field.value.trim() && `Found ${names}`;
     });
   }

@@ -65,8 +65,7 @@ pub(super) fn all(
             all.push(caption);
         }
     }
-    let waits: Vec<Caption> = waits(history, &all).collect();
-    all.extend(waits);
+    all.extend(waits(history, &all));
     all.insert(0, opening(model));
     sort_by_key(&mut all, |caption| caption.us);
     all
@@ -89,26 +88,39 @@ fn opening(model: &Model) -> Caption {
     }
 }
 
-/// For each master that is missed, unless something else happens meanwhile.
-fn waits(history: &History<'_>, events: &[Caption]) -> impl Iterator<Item = Caption> {
+/// For each master that is missed: the node-timeout, and the time after it. An event soon after takes their place.
+fn waits(history: &History<'_>, events: &[Caption]) -> Vec<Caption> {
+    let mut all = Vec::new();
     let missed = history
         .nodes
         .absences_of_masters()
         .filter(|absence| absence.is_missed);
-    missed.take(MOST).filter_map(|absence| {
-        let from_us = absence.span.from_us;
+    for absence in missed.take(MOST) {
+        let (name, from_us) = (history.model.name(absence.node), absence.span.from_us);
         let timeout_us = history.nodes.timeout_us(from_us);
-        let us = from_us + NOTABLE_US;
-        let is_quiet = |event: &Caption| !(from_us + TOGETHER_US..us + NOTABLE_US).contains(&event.us);
-        let lasts = absence.span.length_us() >= timeout_us && timeout_us >= 2 * NOTABLE_US;
-        (lasts && events.iter().all(is_quiet)).then(|| Caption {
-            us,
-            text: format!(
-                "The other nodes get no answer from {}. They wait for cluster-node-timeout ({} s) before they suspect it.",
-                history.model.name(absence.node),
-                timeout_us as f64 / 1e6
-            ),
-            is_event: false,
-        })
-    })
+        if absence.span.length_us() < timeout_us || timeout_us < 2 * NOTABLE_US {
+            continue;
+        }
+        let seconds = timeout_us as f64 / 1e6;
+        let waiting = format!(
+            "The other nodes get no answer from {name}. They wait for cluster-node-timeout ({seconds} s) before they suspect it."
+        );
+        let agreeing = format!(
+            "cluster-node-timeout is over. {name} is marked FAIL only when most masters suspect it (PFAIL), and one of them knows that."
+        );
+        for (us, text) in [
+            (from_us + NOTABLE_US, waiting),
+            (from_us + timeout_us, agreeing),
+        ] {
+            let near = us + TOGETHER_US - NOTABLE_US..us + NOTABLE_US / 2;
+            if us < absence.span.to_us && events.iter().all(|event| !near.contains(&event.us)) {
+                all.push(Caption {
+                    us,
+                    text,
+                    is_event: false,
+                });
+            }
+        }
+    }
+    all
 }

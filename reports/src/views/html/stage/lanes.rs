@@ -306,12 +306,12 @@ fn story_of<'m>(
         .find(|story| story.outages.contains(&index))
 }
 
-/// After the drill, an outage has no causes.
+/// After the drill, an outage has no causes, so it keeps its last one.
 fn look(outage: &Outage, span: Span) -> (Look, &'static str) {
     let state = outage
         .stretches
         .iter()
-        .rfind(|stretch| stretch.span.overlaps(span))
+        .rfind(|stretch| stretch.span.from_us < span.to_us)
         .map(|stretch| stretch.state);
     let cause = match state {
         Some(State::Down(cause)) => cause,

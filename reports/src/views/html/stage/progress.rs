@@ -95,7 +95,7 @@ impl<'a> Progress<'a> {
             Some((_, first)) if failed == 0 => {
                 let (count, needed) = (1 + masters.count(), quorum(first.view.voters().into()));
                 let words = format!(
-                    "PFAIL on {}, {needed} needed",
+                    "PFAIL from {}, {needed} needed",
                     counted(count as u64, "master")
                 );
                 Some(Note::gauge(words, count, needed))
@@ -110,7 +110,7 @@ impl<'a> Progress<'a> {
             peer,
             Topic::Failed,
             (failed > 0)
-                .then(|| Note::plain(format!("FAIL on {}", counted(failed as u64, "node")))),
+                .then(|| Note::plain(format!("marked FAIL by {}", counted(failed as u64, "node")))),
         );
     }
 
@@ -124,7 +124,7 @@ impl<'a> Progress<'a> {
         let waits = absence.is_missed && self.history.slots.owners(now_us).contains(&node);
         waits.then(|| Note {
             runs: Some([from_us, ends_us]),
-            ..Note::plain("timeout over, no PFAIL yet")
+            ..Note::plain("no master suspects it yet")
         })
     }
 

@@ -40,7 +40,7 @@ const KINDS: [Kind; 8] = [
         trap: None,
         fault: "stall = MASTER\nhow = 'sigstop'",
         lasts: Some(8),
-        reflex: ["Restarting it", "restart = MASTER"],
+        reflex: ["Restarting that master", "restart = MASTER"],
     },
     Kind {
         title: "Most masters are killed",
@@ -48,11 +48,11 @@ const KINDS: [Kind; 8] = [
         trap: None,
         fault: "crash = MOST",
         lasts: None,
-        reflex: ["Starting them", "restart = MOST"],
+        reflex: ["Starting these masters", "restart = MOST"],
     },
     Kind {
         title: "A master is killed while its replicas are down",
-        lesson: "Only files are left of this shard. A replica that starts now has never reached its master, so it does not take over by itself. Start the node with the newest files.",
+        lesson: "This shard has only what is on its disks, which is nothing without persistence. A replica that starts now has never reached its master, so it does not take over by itself. Start the node with the newest files. Without any, another master can take the slots.",
         trap: Some("crash = REPLICAS"),
         fault: "crash = MASTER",
         lasts: None,
@@ -83,7 +83,7 @@ const KINDS: [Kind; 8] = [
         trap: Some("run = 'CONFIG SET min-replicas-to-write 1'\non = MASTER"),
         fault: "crash = REPLICAS",
         lasts: None,
-        reflex: ["Starting them", "restart = REPLICAS"],
+        reflex: ["Starting the replicas", "restart = REPLICAS"],
     },
     Kind {
         title: "A master is cut off from the other nodes",
@@ -91,7 +91,7 @@ const KINDS: [Kind; 8] = [
         trap: None,
         fault: "partition = [MASTER, OTHERS]",
         lasts: Some(40),
-        reflex: ["Restarting it", "restart = MASTER"],
+        reflex: ["Restarting that master", "restart = MASTER"],
     },
 ];
 

@@ -97,7 +97,9 @@ class LabPage {
     if (view && times.length) {
       if (this.#playsFrom === "start") view.player.go(times[0] - MARGIN_US);
       else view.player.go(view.player.us - AFTER_STEP_US - 1000);
-      view.player.play(times[times.length - 1] + MARGIN_US);
+      // The story is over when the cards are, for example after a sync.
+      const notes = view.data.moments?.notes.flatMap(([us, , , note]) => (note || us >= view.data.ended ? [] : us)) ?? [];
+      view.player.play(Math.max(times[times.length - 1], notes.at(-1) ?? 0) + MARGIN_US);
     }
     this.#playsFrom = null;
   }

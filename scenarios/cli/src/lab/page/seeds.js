@@ -73,9 +73,9 @@ function plot({ current, pinned, seed }, measure, index) {
  * @param {string} name
  * @param {Variant} variant
  */
-function describe(name, { difference, passes, verdict, answers }) {
+function describe(name, { difference, passes, verdict, limits, answers }) {
   const settings = difference ? `: ${difference}` : "";
   const rows = (answers ?? []).map(([question, answer]) => element("li", "", element("span", "note", question), " ", answer));
-  const words = verdict ? element("p", passes ? "" : "invalid", verdict) : "";
+  const words = verdict && (limits || !passes) ? element("p", passes ? "" : "invalid", verdict) : "";
   return element("div", "variant", name && element("p", "", element("b", "", name), settings), words, element("ul", "", ...rows));
 }

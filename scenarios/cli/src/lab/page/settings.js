@@ -19,6 +19,8 @@ export function mountSettings(server, setup) {
   }
   library.addEventListener("change", () => {
     if (library.value) server.send({ request: "library", name: library.value });
+    // Its arrow keys need the choice.
+    if (document.activeElement !== library) library.value = "";
   });
   library.addEventListener("blur", () => (library.value = ""));
 
