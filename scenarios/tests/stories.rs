@@ -349,6 +349,11 @@ fn a_remedy_is_the_first_answer_of_an_operator_and_holds_beyond_its_drill() {
             Some("avoids the failover, but raises the outage"),
         ),
         (
+            "step = [{ at = '2s', stall = 'm1', for = '2s' }]",
+            "a client timeout of",
+            None,
+        ),
+        (
             "step = [{ at = '2s', restart = ['master-of:slot:0'] }]",
             "CLUSTER FAILOVER before the stop",
             None,

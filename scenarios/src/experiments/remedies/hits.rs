@@ -19,7 +19,7 @@ struct Hit {
     /// Of a cut, the smaller side.
     victims: BTreeSet<usize>,
     has_all_nodes: bool,
-    is_command: bool,
+    kind: FaultKind,
 }
 
 impl Hits {
@@ -37,7 +37,7 @@ impl Hits {
             let hit = Hit {
                 victims: victims(targets),
                 has_all_nodes: targets.nodes.len() == trace.header.nodes.len(),
-                is_command: *fault == FaultKind::Run,
+                kind: *fault,
             };
             (!targets.nodes.is_empty()).then_some((*step, hit))
         });
@@ -80,18 +80,25 @@ impl Hits {
         })
     }
 
+    pub(super) fn are_pauses(&self) -> bool {
+        self.faults()
+            .all(|(_, hit)| matches!(hit.kind, FaultKind::Stall(_)))
+    }
+
     /// `step` is an index.
     pub(super) fn victims_of(&self, step: usize) -> impl Iterator<Item = usize> {
         let hit = u16::try_from(step)
             .ok()
             .and_then(|step| self.by_step.get(&step));
         hit.into_iter()
-            .filter(|hit| !hit.is_command)
+            .filter(|hit| hit.kind != FaultKind::Run)
             .flat_map(|hit| hit.victims.iter().copied())
     }
 
     fn faults(&self) -> impl Iterator<Item = (&u16, &Hit)> {
-        self.by_step.iter().filter(|(_, hit)| !hit.is_command)
+        self.by_step
+            .iter()
+            .filter(|(_, hit)| hit.kind != FaultKind::Run)
     }
 }
 

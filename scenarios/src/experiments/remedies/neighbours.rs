@@ -6,6 +6,7 @@ use std::ops::Range;
 use redrill_reports::remedies::{Harm, Neighbour, Objection, restart_loss};
 use redrill_reports::summary::RunSummary;
 
+use super::hits::Hits;
 use super::other_lengths::scaled;
 use super::proposals::LONGER_CLIENT_TIMEOUT;
 use super::runner::{NoAnswer, Runner};
@@ -158,7 +159,8 @@ impl Pair {
             Neighbour::Longer => {
                 let waits = [HIGHER_TIMEOUT, LONGER_CLIENT_TIMEOUT]
                     .contains(&variant.proposal.family)
-                    && !reduced.contains(&Harm::FailoversWithoutCrash);
+                    && !reduced.contains(&Harm::FailoversWithoutCrash)
+                    && !before.hits.iter().all(Hits::are_pauses);
                 (waits && !still_helps).then(|| Objection::Outlasts(self.lost()))
             }
             Neighbour::Supervised => (!still_helps).then_some(Objection::Exits),
