@@ -24,13 +24,23 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/promises --list)" >>"$GITHUB_OUTPUT"
+
   promises:
+    needs: list
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
-        check: [oldest-rust, musl, macos, arm, api, packages, workflows]
+        check: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -7,13 +7,23 @@ on:
 permissions:
   contents: read
 jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/long --list)" >>"$GITHUB_OUTPUT"
+
   long:
+    needs: list
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     strategy:
       fail-fast: false
       matrix:
-        part: [tests, audit, audit-real, evidence, evidence-real, plans, plans-real, repairs, repair-states, repairs-real, agreement, agreement-real, incidents, remedies, scripts, scripts-real, services, release]
+        part: ${{ fromJSON(needs.list.outputs.names) }}
     env:
       RUSTUP_TOOLCHAIN: 1.95.0
     steps:
@@ -29,3 +39,17 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo apt-get update && sudo apt-get install --yes redis-server redis-tools shellcheck
       - run: .ci/long ${{ matrix.part }}
+
+  report:
+    needs: long
+    if: failure()
+    runs-on: ubuntu-24.04
+    permissions:
+      issues: write
+    steps:
+      - name: Open an issue
+        run: |
+          gh issue create --repo "$GITHUB_REPOSITORY" --title "The nightly checks failed on $(date --utc +%F)" \
+            --body "Each job prints the command that repeats it: $GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"
+        env:
+          GH_TOKEN: ${{ github.token }}
