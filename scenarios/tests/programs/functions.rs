@@ -143,7 +143,7 @@ fn the_test_gets_the_last_value_of_the_run_with_faults() {
         cluster.hand_over(&(cluster.is_without_faults(), "long ".repeat(9000)));
     });
     for outcome in both(drill.seed(3)) {
-        let text = crate::one_line(outcome.assert_valid());
+        let text = one_line(outcome.assert_valid());
         assert!(text.contains("shop also ran without faults"), "{text}");
         let values = outcome.values::<(bool, String)>("shop").unwrap();
         assert_eq!(values, [(3, (false, "long ".repeat(9000)))].into());
@@ -317,10 +317,7 @@ fn an_endless_loop_passes_but_a_program_that_lacked_time_does_not() {
     });
     for outcome in both(endless) {
         assert!(
-            outcome
-                .assert_valid()
-                .to_string()
-                .contains("gave no verdict"),
+            one_line(outcome.assert_valid()).contains("gave no verdict"),
             "{outcome}"
         );
     }
