@@ -15,6 +15,8 @@ const HEAD_START_US: u64 = 1_000_000;
 /// We assume that an alarm is answered in this time.
 const REACTION_US: u64 = 10_000_000;
 
+pub(super) const FREE_SPACE: &str = "space";
+
 const HANDOVER: &str =
     "The replica takes over while its master still runs, so nobody waits for a timeout.";
 
@@ -62,6 +64,12 @@ fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Optio
         let (Some(key), Some(at_us)) = (stopped(step), at_us) else {
             continue;
         };
+        let selector = step[key].to_string();
+        let mut words = selector.split(['"', ':', ',']);
+        // Each seed draws other nodes for these.
+        if words.any(|word| ["one", "minority"].contains(&word.trim())) {
+            return None;
+        }
         let name = |node: usize| cluster.nodes[node].name.as_str();
         let victims: Vec<usize> = hits.victims_of(index).collect();
         // A later fault would then hit a replica, which is no merit of the failover.
@@ -72,7 +80,7 @@ fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Optio
         let masters = cluster.masters().filter(|node| victims.contains(node));
         failovers.extend(masters.map(|master| (at_us, name(master))));
         // A selector by role would hit the new master.
-        if step[key].to_string().contains("master") {
+        if selector.contains("master") {
             let names: Vec<&str> = victims.into_iter().map(name).collect();
             pinned.push(format!("step.{}.{key}={}", index + 1, Value::from(names)));
         }
@@ -129,7 +137,7 @@ fn free_space(steps: &[Value]) -> Option<Proposal> {
     let set =
         full.map(|(number, _): (u32, _)| format!("step.{number}.for={}", seconds(REACTION_US)));
     Some(Proposal::new(
-        "space",
+        FREE_SPACE,
         format!("free disk space after {}", seconds(REACTION_US)),
         "The master takes writes again once it can save them.",
         Some(Vec::from_iter(set)).filter(|set| !set.is_empty())?,

@@ -6,6 +6,7 @@ use std::ops::Range;
 use redrill_reports::remedies::{Harm, Neighbour, Objection, restart_loss};
 use redrill_reports::summary::RunSummary;
 
+use super::actions::FREE_SPACE;
 use super::hits::Hits;
 use super::other_lengths::scaled;
 use super::proposals::LONGER_CLIENT_TIMEOUT;
@@ -106,11 +107,16 @@ impl<'a> Neighbours<'a> {
         let Some(set) = overrides(self.drill, neighbour) else {
             return Ok(None);
         };
-        // A remedy can end the fault, so it comes last.
-        let own = variant.proposal.set.iter();
-        let own = own.filter(|change| !change.starts_with("duration="));
-        let with_own = set.iter().chain(own).cloned().collect();
-        let both = [set, with_own].map(|set| self.drill.with_changes(&set));
+        let changed = if variant.proposal.family == FREE_SPACE {
+            // This remedy is a length of the fault, which must stay.
+            self.drill
+                .with_changes(&[&set[..], &variant.proposal.set].concat())
+        } else {
+            // A remedy can add steps, so its drill has its own overrides.
+            let own = overrides(&variant.drill, neighbour).unwrap_or_default();
+            variant.drill.with_changes(&own)
+        };
+        let both = [self.drill.with_changes(&set), changed];
         let [Ok(unchanged), Ok(changed)] = both else {
             return Ok(None);
         };
