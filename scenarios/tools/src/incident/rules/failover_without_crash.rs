@@ -462,7 +462,9 @@ impl Analysis {
     /// Without a quorum, the FAIL mark comes long after the nodes have stopped.
     fn first_sign_ms(&self, silence: &Silence) -> Option<i64> {
         let mark_ms = silence.mark?.at_ms();
-        let stops = self.episodes.iter().flat_map(|episode| &episode.stops);
+        let mut episodes = self.episodes.iter();
+        let own = episodes.find(|episode| (episode.from_ms..=episode.to_ms).contains(&mark_ms));
+        let stops = own.into_iter().flat_map(|episode| &episode.stops);
         let during = stops.filter(|stop| {
             stop.to
                 .is_none_or(|to| to.at_ms() >= mark_ms - RECONNECTS_MS)
