@@ -227,13 +227,17 @@ impl Events {
     fn of(line: &[Moment], names: &Names) -> Self {
         let is_end = |moment: &&Moment| moment.fact == StoryFact::Cluster(ClusterFact::AllServe);
         // "r1 starts, but cannot reach m1" has the step in it.
-        let starts_alone = line.iter().any(|moment| {
-            matches!(
-                moment.fact,
-                StoryFact::Replica(_, ReplicaFact::StartsAlone { .. })
-            )
-        });
-        let is_told = |moment: &Moment| matches!(&moment.fact, StoryFact::Fault(Injected::Start(nodes)) if starts_alone && nodes.len() == 1);
+        let starts_alone = |node| {
+            line.iter().any(|moment| {
+                matches!(moment.fact, StoryFact::Replica(replica, ReplicaFact::StartsAlone { .. }) if replica == node)
+            })
+        };
+        let is_told = |moment: &Moment| {
+            let StoryFact::Fault(Injected::Start(nodes)) = &moment.fact else {
+                return false;
+            };
+            nodes.iter().copied().all(starts_alone)
+        };
         let in_order = line
             .iter()
             .filter(|moment| !is_end(moment) && !is_told(moment))
