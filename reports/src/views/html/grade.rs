@@ -35,6 +35,7 @@ pub(super) enum Grade<'a> {
         best: Score<'a>,
     },
     Equal {
+        own: Score<'a>,
         best: Score<'a>,
     },
     Better {
@@ -98,7 +99,7 @@ impl<'a> Grade<'a> {
         } else if later_ms > GRACE_MS {
             Self::Slower { own, best }
         } else {
-            Self::Equal { best }
+            Self::Equal { own, best }
         }
     }
 
@@ -109,14 +110,14 @@ impl<'a> Grade<'a> {
             Self::StillDown { .. } => ("STILL DOWN", "invalid"),
             Self::LostMore { .. } => ("DATA LOST", "invalid"),
             Self::Slower { own, .. } => ("SOLVED", own.class()),
-            Self::Equal { best: own } | Self::Better { own, .. } => ("WON", own.class()),
+            Self::Equal { own, .. } | Self::Better { own, .. } => ("WON", own.class()),
         }
     }
 
     pub(super) fn words(self) -> String {
         let outage = |score: Score<'_>| short_time(score.outage.value);
         let lost = |score: Score<'_>| counted(score.lost, "write");
-        let (sentence, best) = match self {
+        let (sentence, own, best) = match self {
             Self::Unknown => {
                 return "There is no reference answer to compare yours with.".to_owned();
             }
@@ -154,6 +155,7 @@ impl<'a> Grade<'a> {
                     outage(own),
                     outage(best)
                 ),
+                own,
                 best,
             ),
             Self::Slower { own, best } => (
@@ -163,17 +165,23 @@ impl<'a> Grade<'a> {
                     outage(best),
                     best.title
                 ),
+                own,
                 best,
             ),
-            Self::Equal { best } => (
+            Self::Equal { own, best } => (
                 format!("You did about as well as the best answer: {}.", best.title),
+                own,
                 best,
             ),
         };
-        if best.lost == 0 {
+        if own.lost == 0 {
             return sentence;
         }
-        format!("{sentence} That one loses {} too.", lost(best))
+        format!(
+            "{sentence} You lost {}, and that answer lost {}.",
+            lost(own),
+            best.lost
+        )
     }
 }
 
@@ -210,7 +218,7 @@ mod tests {
     #[test]
     fn a_loss_that_no_answer_avoids_is_named_and_is_no_defeat() {
         let words = |lost| Grade::between(score(lost, 15.0), &[score(lost, 20.0)]).words();
-        assert!(words(255).ends_with("That one loses 255 writes too."));
-        assert!(!words(0).contains("loses"));
+        assert!(words(255).ends_with("You lost 255 writes, and that answer lost 255."));
+        assert!(!words(0).contains("lost"));
     }
 }

@@ -182,6 +182,11 @@ impl State {
     }
 
     fn open_cluster(&mut self, list: &str) -> Result<(), String> {
+        if self.document.has_file() {
+            return Err(
+                "a list of nodes would replace your file. Start the lab without one".to_owned(),
+            );
+        }
         let text = self.document.import(list)?;
         self.open(text)
     }

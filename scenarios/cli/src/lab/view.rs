@@ -15,7 +15,7 @@ use super::document::Rejection;
 use super::edit::Persistence;
 use super::runs::SEEDS;
 use super::state::{State, Variant};
-use super::tours::Tour;
+use super::tours::{STORY_KEYS, Tour};
 
 /// The points of the seeds have one row for each of these.
 const PLOTTED: [Measure; 2] = [Measure::CoverageGap, Measure::LostAckedWrites];
@@ -85,9 +85,10 @@ fn drill(state: &State) -> Value {
     let scenario = state.current.drill.scenario();
     let debrief = state.game.as_ref().and_then(|game| game.debrief.as_ref());
     let is_as_played = state.game.as_ref().is_some_and(|game| game.text() == text);
-    // A story replaces the steps, and one slip would save that over the user's own.
-    let has_tours =
-        state.game.is_none() && (!state.document.has_file() || scenario.steps.is_empty());
+    // A tour replaces these keys, and one slip would save that over the user's own.
+    let keys = state.current.drill.keys();
+    let has_story = STORY_KEYS.iter().any(|key| keys.contains_key(*key));
+    let has_tours = state.game.is_none() && (!state.document.has_file() || !has_story);
     json!({
         "tours": if has_tours { Tour::fitting(&scenario.cluster) } else { Vec::new() },
         "grade": debrief.filter(|_| is_as_played).map(|debrief| &debrief.headline),
@@ -169,6 +170,8 @@ fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value
         "id": variant.id,
         "difference": other.map(|other| differences::words(&variant.drill.keys(), &other.drill.keys())),
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
+        "hasAllSeeds": variant.missing_seed().is_none(),
+        "cannotRun": variant.failure.is_some(),
         "assumesTimeout": variant.drill.lacks_fact(NODE_TIMEOUT),
         "limits": variant.drill.keys().get("expect").and_then(|limits| limits.as_table()).map(ToString::to_string),
         "persistence": Persistence::of(&scenario.config),

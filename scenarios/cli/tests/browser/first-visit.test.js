@@ -48,7 +48,7 @@ inLab("each story plays by itself to its end, and takes the place of the last on
   assert.equal(await lab.ask("m1", "GET order:2"), "(nil)");
 });
 
-inLab("no story is offered for a file that has steps", { drill: 'step = [{ at = "1s", crash = "r1" }]\nduration = "5s"' }, async (lab) => {
+inLab("no story is offered for a file whose limits it would drop", { drill: 'duration = "5s"\nexpect.failovers = "max == 0"' }, async (lab) => {
   assert.equal(await lab.button("Kill a master").count(), 0);
 });
 
@@ -73,7 +73,7 @@ inLab("a pasted cluster opens with its addresses, and a host can be killed", {},
 inLab("a search finds a node by its address, and the first kill outlasts its failover", {}, async (lab) => {
   await lab.type(nodes(11));
   await lab.page.locator("#node-search").fill("192.0.2.10");
-  assert.match(await lab.words("#found"), /^Found m10, master, \d+.\d+/);
+  assert.equal(await lab.words("#found"), "Found m10 at 192.0.2.10:6379, master");
   await lab.press("Kill");
   assert.match(await lab.words("#headline"), /m10's shard.*Nothing was lost.*r10 took over/);
 });

@@ -25,6 +25,7 @@ inLab("the writes that a cut loses pile up on their master, and vanish", SPLIT, 
   assert.match(await cardAt(lab, 9, "m1"), new RegExp(`; ${lost} writes will be lost`));
   assert.doesNotMatch(await lab.card("m2"), /write/);
   assert.match(await lab.card("m3"), /^(?!.*lost).*writes without a copy/);
+  for (const [name, look] of [["m1", ".of-doomed"], ["m3", ".of-writes"]]) assert.ok(await lab.node(name).locator(look).isVisible());
   assert.match(await cardAt(lab, 15, "m1"), new RegExp(`^(?!.*will be).*has lost ${lost} writes`));
   assert.doesNotMatch(await lab.card("m3"), /write/);
 });

@@ -24,7 +24,9 @@ export class Picture {
   #nodes = [];
   #search = new NodeSearch((nodes) => {
     this.select({ nodes, clients: [] });
-    return nodes.length === 1 ? this.layout?.cards[nodes[0]].title.split("; ").slice(0, 3).join(", ") : undefined;
+    if (nodes.length !== 1) return undefined;
+    const [name, role] = this.layout?.cards[nodes[0]].title.split("; ") ?? [];
+    return `${name} at ${this.#nodes[nodes[0]].address}, ${role}`;
   });
   #us = 0;
   /** What is drawn. */

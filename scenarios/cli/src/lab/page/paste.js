@@ -22,7 +22,7 @@ export function mountPaste(open) {
   });
   addEventListener("paste", (event) => {
     const text = event.clipboardData?.getData("text") ?? "";
-    if (dialog.open || !NODE_LINE.test(text) || text.includes(" = ")) return;
+    if (dialog.open || event.target instanceof HTMLInputElement || !NODE_LINE.test(text) || text.includes(" = ")) return;
     event.preventDefault();
     open(text);
   });

@@ -36,8 +36,9 @@ export class TestDialog {
   show(state) {
     this.#state = state;
     if (!this.#box.open) return;
-    const { points, passes, verdict, limits } = state.current;
-    const isDone = points.length >= this.#seeds;
+    const { points, passes, verdict, limits, cannotRun, hasAllSeeds: isDone } = state.current;
+    // The notice says why.
+    if (cannotRun) this.#box.close();
     if (isDone && this.#awaited === "seeds") this.#addLimits();
     const hasVerdict = isDone && this.#awaited === "verdict";
     const words = passes ? `It passes with all ${this.#seeds} seeds.` : `It fails today. ${verdict}`;

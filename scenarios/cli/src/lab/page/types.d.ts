@@ -77,6 +77,8 @@ interface Variant {
   /** Its keys that the other variant does not have. */
   difference: string | null;
   nodeTimeout: number;
+  hasAllSeeds: boolean;
+  cannotRun: boolean;
   assumesTimeout: boolean;
   /** Its `[expect]`, as TOML. */
   limits: string | null;
