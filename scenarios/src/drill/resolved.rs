@@ -10,23 +10,25 @@ use super::tree::{self, Table, Value};
 
 /// The keys of a valid drill, with the overrides applied. Paths are absolute, so that it works in any folder.
 pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::Table {
-    let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
-    let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
-    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
-    super::assembly::assemble(&mut root, overrides, folder, &mut sources, &mut diagnostics);
-    table(&root, folder)
+    keys_after(super::assembly::assemble, shown, text, overrides)
 }
 
 /// The steps with the numbers that an override names: `each` is not expanded.
 pub(crate) fn written_steps(shown: &str, text: &str, overrides: &[String]) -> Vec<toml::Value> {
-    let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
-    let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
-    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
-    super::assembly::with_overrides(&mut root, overrides, folder, &mut sources, &mut diagnostics);
-    match table(&root, folder).remove("step") {
+    match keys_after(super::assembly::with_overrides, shown, text, overrides).remove("step") {
         Some(toml::Value::Array(steps)) => steps,
         Some(_) | None => Vec::new(),
     }
+}
+
+type Assembly = fn(&mut Table, &[String], &Path, &mut Sources, &mut Diagnostics) -> Option<String>;
+
+fn keys_after(assemble: Assembly, shown: &str, text: &str, overrides: &[String]) -> toml::Table {
+    let (mut sources, mut diagnostics) = (Sources::default(), Diagnostics::default());
+    let mut root = tree::parse(text, sources.add(shown, text), &mut diagnostics);
+    let folder = Path::new(shown).parent().unwrap_or(Path::new(""));
+    assemble(&mut root, overrides, folder, &mut sources, &mut diagnostics);
+    table(&root, folder)
 }
 
 /// The keys of `[weather]` that name a file or a folder.

@@ -15,6 +15,8 @@ use crate::layout::Layout;
 pub(crate) struct TradeOff {
     /// Those of one family are alternatives, the mildest first.
     pub(crate) family: &'static str,
+    /// Whether nodes then wait longer for a silent master.
+    pub(crate) waits_longer: bool,
     pub(crate) settings: Vec<Setting>,
     pub(crate) how: &'static str,
     pub(crate) cautions: Vec<String>,
@@ -22,8 +24,6 @@ pub(crate) struct TradeOff {
 
 /// Proposed node-timeouts are multiples of this.
 const STEP_MS: u64 = 1000;
-
-pub(crate) const HIGHER_TIMEOUT: &str = "higher node-timeout";
 
 pub(super) const MIGRATION_CAUTION: &str = "Replicas then move without regard to hosts and zones, and one that has just moved can \
     take over without the keys. Give each master two replicas (finding replica-without-data), and turn it off before CLUSTER \
@@ -153,6 +153,7 @@ pub(crate) fn all(layout: &Layout, longest_ms: f64) -> Vec<TradeOff> {
     let fixed = FIXED.iter().map(|(lines, how, caution)| TradeOff {
         how,
         family: lines.split(' ').next().unwrap_or(lines),
+        waits_longer: false,
         settings: lines
             .lines()
             .filter_map(|line| line.split_once(' '))
@@ -182,6 +183,7 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
         })?;
         Some(TradeOff {
             family: setting.name,
+            waits_longer: false,
             settings: vec![setting],
             how,
             // The first is about the way.
@@ -211,7 +213,7 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
         .map(move |ms| {
             let (family, how) = if ms > now_ms {
                 (
-                    HIGHER_TIMEOUT,
+                    "higher node-timeout",
                     "Waits longer for a master before it is replaced.",
                 )
             } else {
@@ -220,6 +222,7 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
             let is_near_busy = ms < now_ms && busy_ms.is_some_and(|busy_ms| ms / 2 < busy_ms);
             TradeOff {
                 family,
+                waits_longer: ms > now_ms,
                 how,
                 settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
                 cautions: is_near_busy

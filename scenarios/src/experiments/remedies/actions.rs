@@ -1,13 +1,13 @@
 //! What an operator would do first: a failover before a planned stop, and one or free space for a full disk.
 
-use redrill_sim::scenario::Cluster;
-use toml::Value;
+use redrill_sim::fault::Effect;
+use redrill_sim::scenario::Scenario;
+use toml::{Table, Value};
 
 use super::hits::Hits;
 use super::other_lengths::time_us;
-use super::proposals::Proposal;
+use super::proposals::{Mechanism, Proposal};
 use crate::advice::change::durations::seconds;
-use crate::builder::Drill;
 
 /// A failover on request takes much less.
 const HEAD_START_US: u64 = 1_000_000;
@@ -15,15 +15,18 @@ const HEAD_START_US: u64 = 1_000_000;
 /// We assume that an alarm is answered in this time.
 const REACTION_US: u64 = 10_000_000;
 
-pub(super) const FREE_SPACE: &str = "space";
-
 const HANDOVER: &str =
     "The replica takes over while its master still runs, so nobody waits for a timeout.";
 
-pub(super) fn all(drill: &Drill, hits: &Hits) -> Vec<Proposal> {
-    let (keys, steps) = (drill.keys(), &drill.written_steps());
+/// `steps` are those of the file.
+pub(super) fn all(
+    scenario: &Scenario,
+    keys: &Table,
+    steps: &[Value],
+    hits: &Hits,
+) -> Vec<Proposal> {
     let all = [
-        before_stops(steps, &drill.scenario().cluster, hits),
+        before_stops(steps, scenario, hits),
         keys.get("supervisor")
             .and_then(Value::as_table)
             .map(|_| pre_stop()),
@@ -33,13 +36,13 @@ pub(super) fn all(drill: &Drill, hits: &Hits) -> Vec<Proposal> {
     all.into_iter().flatten().collect()
 }
 
-fn before_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Option<Proposal> {
+fn before_stops(steps: &[Value], scenario: &Scenario, hits: &Hits) -> Option<Proposal> {
     // With a loop, the steps of a run are not those of the file.
     let has_loop = steps.iter().any(|step| step.get("each").is_some());
     let set = if has_loop {
         within_last_loop(steps)
     } else {
-        before_single_stops(steps, cluster, hits)
+        before_single_stops(steps, scenario, hits)
     };
     Some(Proposal::new(
         "handover",
@@ -57,17 +60,20 @@ fn stopped(step: &Value) -> Option<&'static str> {
     step.get(key).map(|_| key)
 }
 
-fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Option<Vec<String>> {
+fn before_single_stops(steps: &[Value], scenario: &Scenario, hits: &Hits) -> Option<Vec<String>> {
+    let cluster = &scenario.cluster;
     let (mut failovers, mut pinned) = (Vec::new(), Vec::new());
     for (index, step) in steps.iter().enumerate() {
         let at_us = time_us(step, "at").and_then(|us| us.checked_sub(HEAD_START_US));
         let (Some(key), Some(at_us)) = (stopped(step), at_us) else {
             continue;
         };
-        let selector = step[key].to_string();
-        let mut words = selector.split(['"', ':', ',']);
-        // Each seed draws other nodes for these.
-        if words.any(|word| ["one", "minority"].contains(&word.trim())) {
+        let effect = scenario.steps.get(index)?.action.effect();
+        let (Effect::Ends(selector) | Effect::Starts(selector)) = effect else {
+            continue;
+        };
+        // Each seed draws other nodes for it.
+        if selector.is_random(false) {
             return None;
         }
         let name = |node: usize| cluster.nodes[node].name.as_str();
@@ -80,7 +86,7 @@ fn before_single_stops(steps: &[Value], cluster: &Cluster, hits: &Hits) -> Optio
         let masters = cluster.masters().filter(|node| victims.contains(node));
         failovers.extend(masters.map(|master| (at_us, name(master))));
         // A selector by role would hit the new master.
-        if selector.contains("master") {
+        if selector.depends_on_roles() {
             let names: Vec<&str> = victims.into_iter().map(name).collect();
             pinned.push(format!("step.{}.{key}={}", index + 1, Value::from(names)));
         }
@@ -136,13 +142,14 @@ fn free_space(steps: &[Value]) -> Option<Proposal> {
     let full = numbered.filter(|(_, step)| step.get("fill-disk").is_some());
     let set =
         full.map(|(number, _): (u32, _)| format!("step.{number}.for={}", seconds(REACTION_US)));
-    Some(Proposal::new(
-        FREE_SPACE,
+    let proposal = Proposal::new(
+        "space",
         format!("free disk space after {}", seconds(REACTION_US)),
         "The master takes writes again once it can save them.",
         Some(Vec::from_iter(set)).filter(|set| !set.is_empty())?,
         "It needs an alarm. If a snapshot has failed, send BGSAVE too.",
-    ))
+    );
+    Some(proposal.by(Mechanism::EndsTheFault))
 }
 
 /// Each with its time and its master. The steps keep their numbers.

@@ -87,12 +87,9 @@ impl Hits {
 
     /// `step` is an index.
     pub(super) fn victims_of(&self, step: usize) -> impl Iterator<Item = usize> {
-        let hit = u16::try_from(step)
-            .ok()
-            .and_then(|step| self.by_step.get(&step));
-        hit.into_iter()
-            .filter(|hit| hit.kind != FaultKind::Run)
-            .flat_map(|hit| hit.victims.iter().copied())
+        self.faults()
+            .filter(move |(own, _)| usize::from(**own) == step)
+            .flat_map(|(_, hit)| hit.victims.iter().copied())
     }
 
     fn faults(&self) -> impl Iterator<Item = (&u16, &Hit)> {

@@ -3,7 +3,7 @@
 use toml::Value;
 
 use super::hits::Hits;
-use super::proposals::{MORE_REPLICAS, Proposal};
+use super::proposals::{Mechanism, Proposal};
 use crate::advice::rules::placement;
 use crate::advice::trial::Trial;
 use crate::advice::trial::apply::{Application, with_spare};
@@ -28,12 +28,13 @@ pub(super) fn all(layout: &Layout, hits: &Hits) -> Vec<Proposal> {
     let mut all: Vec<_> = more
         .map(|set| {
             Proposal::new(
-                MORE_REPLICAS,
+                "replicas",
                 "one more replica for each master".to_owned(),
                 "Another replica is left to take over, or to hold the writes.",
                 set,
                 NEEDS_HOSTS,
             )
+            .by(Mechanism::AddsReplicas)
         })
         .collect();
     if masters < 3 {
@@ -105,6 +106,7 @@ fn placements(layout: &Layout) -> impl Iterator<Item = Proposal> {
             .ok()?;
         Some(Proposal {
             family: "placement",
+            mechanism: Mechanism::Other,
             title: format!("another placement: {}", change.title.in_drill()),
             how: SPREADS,
             set: difference(layout, &applied.after),

@@ -144,13 +144,14 @@ impl Search<'_> {
     fn propose(&mut self) -> Result<(), NoAnswer> {
         let layout = setup(self.drill)?.layout;
         let (scenario, keys) = (self.drill.scenario(), self.drill.keys());
+        let steps = self.drill.written_steps();
         let runs = &self.before.summaries;
         let all = [
-            actions::all(self.drill, &self.before.hits[0]),
+            actions::all(scenario, &keys, &steps, &self.before.hits[0]),
             proposals::of_settings(&layout, &keys, runs),
             proposals::of_clients(scenario, &keys, runs),
             layouts::all(&layout, &self.before.hits[0]),
-            proposals::of_engines(scenario, &self.drill.written_steps()),
+            proposals::of_engines(scenario, &steps),
         ];
         for proposal in all.concat() {
             if !self.titles().contains(&proposal.title) {

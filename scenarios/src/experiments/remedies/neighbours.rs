@@ -6,14 +6,12 @@ use std::ops::Range;
 use redrill_reports::remedies::{Harm, Neighbour, Objection, restart_loss};
 use redrill_reports::summary::RunSummary;
 
-use super::actions::FREE_SPACE;
 use super::hits::Hits;
 use super::other_lengths::scaled;
-use super::proposals::LONGER_CLIENT_TIMEOUT;
+use super::proposals::Mechanism;
 use super::runner::{NoAnswer, Runner};
 use super::variant::{Runs, Variant};
 use crate::advice::change::durations::seconds;
-use crate::advice::rules::trade_offs::HIGHER_TIMEOUT;
 use crate::builder::Drill;
 
 const SEEDS: u64 = 4;
@@ -72,7 +70,7 @@ impl<'a> Neighbours<'a> {
             .or_else(|| worse_loss(&pairs, before))
             .or_else(|| longer_outage(variant, before));
         let mut losses = Vec::new();
-        if objection.is_none() && variant.proposal.family == HIGHER_TIMEOUT {
+        if objection.is_none() && variant.proposal.mechanism == Mechanism::NodesWait {
             losses.extend(self.loss_by_restart(variant)?);
         }
         let losing = pairs
@@ -107,8 +105,7 @@ impl<'a> Neighbours<'a> {
         let Some(set) = overrides(self.drill, neighbour) else {
             return Ok(None);
         };
-        let changed = if variant.proposal.family == FREE_SPACE {
-            // This remedy is a length of the fault, which must stay.
+        let changed = if variant.proposal.mechanism == Mechanism::EndsTheFault {
             self.drill
                 .with_changes(&[&set[..], &variant.proposal.set].concat())
         } else {
@@ -163,9 +160,10 @@ impl Pair {
             }
             // A master that only pauses is best waited for.
             Neighbour::Longer => {
-                let waits = [HIGHER_TIMEOUT, LONGER_CLIENT_TIMEOUT]
-                    .contains(&variant.proposal.family)
-                    && !reduced.contains(&Harm::FailoversWithoutCrash)
+                let waits = matches!(
+                    variant.proposal.mechanism,
+                    Mechanism::NodesWait | Mechanism::ClientsWait
+                ) && !reduced.contains(&Harm::FailoversWithoutCrash)
                     && !before.hits.iter().all(Hits::are_pauses);
                 (waits && !still_helps).then(|| Objection::Outlasts(self.lost()))
             }
@@ -209,9 +207,6 @@ fn overrides(drill: &Drill, neighbour: Neighbour) -> Option<Vec<String>> {
         Neighbour::Shorter => scaled(drill, |us| (us / 3).next_multiple_of(1000)),
         Neighbour::Longer => scaled(drill, |us| us.saturating_mul(3)),
         Neighbour::Supervised if drill.keys().contains_key("supervisor") => None,
-        Neighbour::Supervised => Some(vec![
-            "supervisor.kind=process".to_owned(),
-            format!("duration={}", seconds(drill.scenario().duration_us)),
-        ]),
+        Neighbour::Supervised => Some(vec!["supervisor.kind=process".to_owned()]),
     }
 }

@@ -12,18 +12,29 @@ use crate::advice::change::durations::seconds;
 use crate::advice::rules::trade_offs::{self, TradeOff};
 use crate::layout::Layout;
 
-pub(super) const MORE_REPLICAS: &str = "replicas";
-
 const NEARLY_ALL: f64 = 0.9;
 
 const MOST_PATIENT_US: u64 = 10_000_000;
 
-pub(super) const LONGER_CLIENT_TIMEOUT: &str = "longer client timeout";
+/// How a change helps, if that lets it win one drill for the wrong reason.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Mechanism {
+    /// A higher node-timeout. It may only outlast this fault.
+    NodesWait,
+    /// So may a longer timeout of the clients, and a client that waits sends fewer commands.
+    ClientsWait,
+    /// A further replica delays the election a little, and a pause can end in that time.
+    AddsReplicas,
+    /// The change is a length of the fault, so a neighbour must not scale it.
+    EndsTheFault,
+    Other,
+}
 
 #[derive(Clone, Debug)]
 pub(super) struct Proposal {
     /// Those of one family are alternatives, the mildest first.
     pub(super) family: &'static str,
+    pub(super) mechanism: Mechanism,
     pub(super) title: String,
     /// How it works, as a sentence.
     pub(super) how: &'static str,
@@ -41,11 +52,16 @@ impl Proposal {
     ) -> Self {
         Self {
             family,
+            mechanism: Mechanism::Other,
             title,
             how,
             set,
             cautions: vec![caution.to_owned()],
         }
+    }
+
+    pub(super) fn by(self, mechanism: Mechanism) -> Self {
+        Self { mechanism, ..self }
     }
 
     /// Both have the same seeds.
@@ -61,12 +77,10 @@ impl Proposal {
                 of(Harm::WriteGapMs).is_some()
                     || !after.iter().any(|run| Harm::WriteGapMs.is_in(run))
             } else if *harm == Harm::FailedOperations {
-                // A client that waits sends fewer commands, so fewer fail.
-                self.family != LONGER_CLIENT_TIMEOUT
+                self.mechanism != Mechanism::ClientsWait
                     || of(*harm).is_some_and(|less| less.share >= NEARLY_ALL)
             } else {
-                // A further replica only delays the election a little, and a pause can end in that time.
-                *harm != Harm::FailoversWithoutCrash || self.family != MORE_REPLICAS
+                *harm != Harm::FailoversWithoutCrash || self.mechanism != Mechanism::AddsReplicas
             }
         };
         let harms = Harm::ALL.into_iter().filter(counts);
@@ -83,6 +97,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
     let proposals = all.into_iter().filter_map(
         |TradeOff {
              family,
+             waits_longer,
              mut settings,
              how,
              cautions,
@@ -98,6 +113,11 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
                 .collect();
             (!settings.is_empty()).then(|| Proposal {
                 family,
+                mechanism: if waits_longer {
+                    Mechanism::NodesWait
+                } else {
+                    Mechanism::Other
+                },
                 title: list(&lines),
                 how,
                 set,
@@ -153,10 +173,7 @@ fn spelling<'t>(table: &'t Table, directive: &str) -> Option<&'t str> {
 pub(super) fn of_clients(scenario: &Scenario, keys: &Table, runs: &[RunSummary]) -> Vec<Proposal> {
     let workload = &scenario.workload;
     let timeouts_us = workload.clients.iter().map(|client| client.timeout_us);
-    let Some(timeout_us) = timeouts_us
-        .max()
-        .filter(|_| scenario.program_clients().next().is_none())
-    else {
+    let (Some(timeout_us), None) = (timeouts_us.max(), scenario.program_clients().next()) else {
         return Vec::new();
     };
     let nodes = &scenario.cluster.nodes;
@@ -235,15 +252,17 @@ fn client_timeout(keys: &Table, old_us: u64, new_us: u64) -> Proposal {
         .iter()
         .map(|group| format!("workload.clients.{group}timeout={time}"))
         .collect();
-    let (family, how, caution) = if new_us > old_us {
+    let (family, mechanism, how, caution) = if new_us > old_us {
         (
-            LONGER_CLIENT_TIMEOUT,
+            "longer client timeout",
+            Mechanism::ClientsWait,
             "Commands wait until the shard is back.",
             "Requests then wait for that long instead of failing.",
         )
     } else {
         (
             "shorter client timeout",
+            Mechanism::Other,
             "Clients give up on a silent node sooner, and ask another.",
             "Slower replies then count as failures.",
         )
@@ -255,6 +274,7 @@ fn client_timeout(keys: &Table, old_us: u64, new_us: u64) -> Proposal {
         set,
         caution,
     )
+    .by(mechanism)
 }
 
 /// The newest release of the same product, and then of the other one.
