@@ -1,7 +1,6 @@
 //! What the controls of the page do to the text of a drill. All else in it stays as it was written, with its comments.
 
-use redrill::sim::fault::FAULTS;
-use redrill::sim::fault::syntax::Lasts;
+use redrill::sim::fault::syntax::{Lasts, Syntax};
 use redrill::sim::scenario::Cluster;
 use redrill_node::{AppendFsync, Config};
 use serde::{Deserialize, Serialize};
@@ -214,8 +213,8 @@ pub(super) fn handles(text: &str) -> Vec<Handles> {
         return Vec::new();
     };
     let can_last = |keys: &dyn TableLike| {
-        let mut faults = FAULTS.iter().map(|fault| &fault.syntax);
-        faults.any(|syntax| keys.contains_key(syntax.name()) && syntax.lasts != Lasts::Never)
+        Syntax::of_step(|key| keys.contains_key(key))
+            .is_some_and(|syntax| syntax.lasts != Lasts::Never)
     };
     let handles = steps(&mut drill).into_iter().map(|keys| Handles {
         can_move: start_key(keys).is_some(),

@@ -1,7 +1,6 @@
 //! The overrides that make the faults of a drill shorter or longer.
 
-use redrill_sim::fault::FAULTS;
-use redrill_sim::fault::syntax::Lasts;
+use redrill_sim::fault::syntax::{Lasts, Syntax};
 use toml::Value;
 
 use crate::advice::change::durations::seconds;
@@ -65,12 +64,13 @@ fn since_crash(step: &Value, earlier: &[Value]) -> Option<Length> {
 /// A dead node is another failure than one that returns, so a crash keeps its length.
 fn until_end(step: &Value, duration_us: u64) -> Option<Length> {
     let has = |key: &str| step.get(key).is_some();
-    let mut faults = FAULTS.iter().map(|fault| &fault.syntax);
-    let lasts = faults.any(|syntax| has(syntax.name()) && syntax.lasts == Lasts::Optional);
-    if !lasts || has("for") || has("crash") {
+    if Syntax::of_step(has)?.lasts != Lasts::Optional || has("for") || has("crash") {
         return None;
     }
-    let latest_us = time_us(step, "at")? + time_us(step, "jitter").unwrap_or(0);
+    let mut latest_us = time_us(step, "at")?;
+    if has("jitter") {
+        latest_us += time_us(step, "jitter")?;
+    }
     Some(Length {
         key: "for",
         us: duration_us.checked_sub(latest_us)?,

@@ -21,6 +21,12 @@ pub struct Syntax {
 }
 
 impl Syntax {
+    /// That of a step as it is written.
+    pub fn of_step(has_key: impl Fn(&str) -> bool) -> Option<&'static Self> {
+        let mut all = super::FAULTS.iter().map(|fault| &fault.syntax);
+        all.find(|syntax| has_key(syntax.name()))
+    }
+
     #[must_use]
     pub const fn name(&self) -> &'static str {
         self.keys[0].name
