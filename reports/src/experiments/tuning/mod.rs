@@ -7,7 +7,7 @@ pub(crate) mod tests;
 mod words;
 
 #[doc(hidden)]
-pub use self::words::{BUSY_CAUTION, LOW_MS, pause_cost};
+pub use self::words::{LOW_MS, busy_caution, pause_cost};
 
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;

@@ -18,12 +18,28 @@ const USUAL_RUNS: usize = 40;
 /// That of Redis.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
-/// What must change with a lower node-timeout. `docs/findings/slow-script.md` has the reason.
-pub const BUSY_CAUTION: &str =
+const BUSY_CAUTION: &str =
     "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.";
 
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
+
+/// What must change with another node-timeout. `docs/findings/slow-script.md` has the reason.
+///
+/// We assume that an unknown threshold suits today's timeout, or else the default one.
+#[must_use]
+pub fn busy_caution(
+    old_ms: Option<u64>,
+    new_ms: u64,
+    threshold_ms: Option<u64>,
+) -> Option<&'static str> {
+    let safe_from_ms = match (threshold_ms, old_ms) {
+        (Some(threshold_ms), _) => threshold_ms.saturating_mul(2),
+        (None, Some(old_ms)) => old_ms.max(DEFAULT_TIMEOUT_MS),
+        (None, None) => DEFAULT_TIMEOUT_MS,
+    };
+    (Some(new_ms) != old_ms && new_ms < safe_from_ms).then_some(BUSY_CAUTION)
+}
 
 impl Tuning {
     #[must_use]
@@ -160,12 +176,8 @@ impl Tuning {
             ),
             None => {}
         }
-        // We do not know its threshold, so we assume that it suits today's timeout, or else the default.
-        if let Some(new_ms) = self.recommended_ms
-            && Some(new_ms) != self.data.current_ms
-            && Some(new_ms) < self.data.current_ms.max(Some(DEFAULT_TIMEOUT_MS))
-        {
-            sentences.push(BUSY_CAUTION.to_owned());
+        if let Some(new_ms) = self.recommended_ms {
+            sentences.extend(busy_caution(self.data.current_ms, new_ms, None).map(str::to_owned));
         }
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(

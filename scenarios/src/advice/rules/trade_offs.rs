@@ -4,7 +4,7 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
-use redrill_reports::tuning::BUSY_CAUTION;
+use redrill_reports::tuning::busy_caution;
 
 use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
@@ -219,14 +219,13 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
             } else {
                 ("lower node-timeout", "Detects the failure sooner.")
             };
-            let is_near_busy = ms < now_ms && busy_ms.is_some_and(|busy_ms| ms / 2 < busy_ms);
             TradeOff {
                 family,
                 waits_longer: ms > now_ms,
                 how,
                 settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-                cautions: is_near_busy
-                    .then(|| BUSY_CAUTION.to_owned())
+                cautions: busy_caution(Some(now_ms), ms, busy_ms)
+                    .map(str::to_owned)
                     .into_iter()
                     .collect(),
             }

@@ -13,7 +13,7 @@ use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
-use crate::experiments::tuning::BUSY_CAUTION;
+use crate::experiments::tuning::busy_caution;
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -43,8 +43,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
-    if lowers_timeout(sweep) {
-        lead.to_do = format!("{} {BUSY_CAUTION}", lead.to_do);
+    if let Some(caution) = caution_of_timeout(sweep) {
+        lead.to_do = format!("{} {caution}", lead.to_do);
     }
     let configurations = sweep.data.configurations.iter();
     let all = counted(configurations.len() as u64, "configuration");
@@ -69,12 +69,11 @@ pub fn answer(sweep: &Sweep) -> Lead {
     lead
 }
 
-fn lowers_timeout(sweep: &Sweep) -> bool {
-    let (Some((all_ms, own_ms)), Some(chosen)) = (node_timeouts(&sweep.data), sweep.advice.chosen)
-    else {
-        return false;
-    };
-    sweep.data.current != Some(chosen) && all_ms[chosen] < own_ms
+fn caution_of_timeout(sweep: &Sweep) -> Option<&'static str> {
+    let (all_ms, own_ms) = node_timeouts(&sweep.data)?;
+    let own_ms = sweep.data.current.map_or(own_ms, |current| all_ms[current]);
+    let old_ms = own_ms.is_finite().then_some(own_ms as u64);
+    busy_caution(old_ms, all_ms[sweep.advice.chosen?] as u64, None)
 }
 
 /// [`answer`] for the terminal.
