@@ -30,7 +30,7 @@ use redrill_sim::server_lines::words::{Refusal, Said};
 
 use super::codes;
 use super::rule_result::{Depth, Finding};
-use super::stall_causes::tuning_step;
+use super::stall_causes::{INSTEAD_OF_SAVE, tuning_step};
 use crate::incident::read::processes::is_of_start;
 use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role};
 use crate::incident::timeline::analysis::Analysis;
@@ -68,7 +68,7 @@ pub(crate) enum Suspect {
     Network,
 }
 
-/// A command that leaves a line in the log of the master.
+/// A command that leaves a line in the log of the master. Unlike a [`Stall`], it has no known length.
 struct Blocker {
     title: &'static str,
     reason: &'static str,
@@ -84,7 +84,7 @@ const SLOW_SCRIPT: Blocker = Blocker {
 const SAVE: Blocker = Blocker {
     title: "suspect: it saved its data in the foreground",
     reason: " Its main process had just finished a snapshot, as after SAVE or FLUSHALL.",
-    remedy: "Use BGSAVE instead of SAVE",
+    remedy: INSTEAD_OF_SAVE,
 };
 
 /// A process that wakes up handles what has arrived within this time, ms.
@@ -565,9 +565,8 @@ fn tuning_for_silence(
     let marked_ms = first_sign_ms.map_or(silence.beyond_timeout_ms, |ms| woke_ms - ms);
     // A ping is due each half timeout, and the timeout counts from it.
     let mut pause_ms = marked_ms.max(0) + timeout_ms.unwrap_or(default_ms) * 3 / 2;
-    if let Some(before) = silence
-        .before
-        .filter(|_| silence.suspect == Some(Suspect::Process))
+    if silence.suspect == Some(Suspect::Process)
+        && let Some(before) = silence.before
     {
         pause_ms = pause_ms.min(woke_ms - before.at_ms());
     }

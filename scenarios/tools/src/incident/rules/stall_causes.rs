@@ -12,6 +12,8 @@ use crate::incident::wording::names_and_times::length;
 const FASTER_FORKS: &str = "Keep less data on each node: a fork takes longer with more memory. latest_fork_usec in INFO \
                             stats has the time of the last one";
 
+pub(super) const INSTEAD_OF_SAVE: &str = "Use BGSAVE instead of SAVE";
+
 impl Analysis {
     /// Only a suspect, because a pause from outside looks the same if it falls into that time.
     pub(super) fn cause_of_stall(&self, code: Code, who: Who, stall: &Stall<'_>) -> Diagnostic {
@@ -117,7 +119,7 @@ fn instead_of(name: &str) -> String {
         "FLUSHALL" | "FLUSHDB" => {
             format!("Add ASYNC to {name}: it then frees the memory in the background")
         }
-        "SAVE" => "Use BGSAVE instead of SAVE".to_owned(),
+        "SAVE" => INSTEAD_OF_SAVE.to_owned(),
         // These fork.
         "BGSAVE" | "BGREWRITEAOF" | "PSYNC" => FASTER_FORKS.to_owned(),
         "KEYS" => in_parts("SCAN"),
