@@ -339,14 +339,19 @@ impl Sweep {
         (self.statistics.get(configuration)?).of_any(measure.into(), runs, self.data.recorded_ms)
     }
 
-    /// How a configuration differs from the base in one statistic. A yearly rate with drift has no estimate to compare.
-    pub(crate) fn difference(&self, index: usize, of: (Measure, Compared)) -> Option<&Difference> {
-        if is_rate(of.0.open()) && self.has_drift() {
-            return None;
+    /// Finds how a configuration differs from the base in one statistic. A yearly rate with drift has no estimate to compare.
+    pub(crate) fn shown_differences<'s>(
+        &'s self,
+    ) -> impl Fn(usize, (Measure, Compared)) -> Option<&'s Difference> {
+        let has_drift = self.has_drift();
+        move |index, of| {
+            if has_drift && is_rate(of.0.open()) {
+                return None;
+            }
+            let mut differences = self.differences[index].iter();
+            let found = differences.find(|one| (one.measure, one.difference.compared) == of)?;
+            Some(&found.difference)
         }
-        let mut differences = self.differences[index].iter();
-        let found = differences.find(|it| (it.measure, it.difference.compared) == of)?;
-        Some(&found.difference)
     }
 
     /// What the runs of the recommended configuration, or else of the base, assume: sentences about the weather and more.

@@ -41,11 +41,12 @@ pub(super) fn draw(sweep: &Sweep, look: Look) -> Option<Sheet> {
         .collect();
     let rows = &all[..all.len().min(MAX_ROWS)];
     let is_any = |it: &Difference| compare::verdict(it) != BetterOrWorse::Same;
+    let difference_of = sweep.shown_differences();
     let panels: Vec<(Measure, Compared)> = COMPARED
         .into_iter()
         .filter(|compared| {
             rows.iter()
-                .any(|row| sweep.difference(*row, *compared).is_some_and(is_any))
+                .any(|row| difference_of(*row, *compared).is_some_and(is_any))
         })
         .take(MAX_PANELS)
         .collect();
@@ -137,9 +138,10 @@ fn panel(
         style,
         room,
     );
+    let difference_of = sweep.shown_differences();
     let found: Vec<Option<&Difference>> = rows
         .iter()
-        .map(|row| sweep.difference(*row, compared))
+        .map(|row| difference_of(*row, compared))
         .collect();
     let numbers = found
         .iter()

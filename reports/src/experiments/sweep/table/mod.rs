@@ -544,10 +544,11 @@ impl<'a> Page<'a> {
             "lost writes/run",
         ];
         let sweep = self.sweep;
+        let difference_of = sweep.shown_differences();
         let color = self.color;
         self.rows(&columns, |configuration| {
             let find = |measure, compared| {
-                let found = sweep.difference(configuration, (measure, compared));
+                let found = difference_of(configuration, (measure, compared));
                 found.map_or_else(
                     || NONE.to_owned(),
                     |it| difference(color, it, measure.unit()),

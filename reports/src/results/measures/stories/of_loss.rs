@@ -64,10 +64,12 @@ impl<'a> Loss<'a> {
     }
 
     pub(super) fn tale(&self) -> Tale {
+        let heir = self.heir();
+        let has_deleted = heir.is_some_and(|(node, at_us)| self.has_deleted(node, at_us));
         let lost = Lost {
             writes: self.count,
             node: self.last.node,
-            why: self.why(),
+            why: self.why(has_deleted),
             is_by_last_restart: self
                 .restart()
                 .zip(self.history.times.healed_us)
@@ -75,11 +77,8 @@ impl<'a> Loss<'a> {
                     let end = Span::new(healed_us, healed_us);
                     absence.span.contains(healed_us) && self.log.start(absence.node, end).is_some()
                 }),
-            emptied: self
-                .heir()
-                .filter(|(node, at_us)| {
-                    self.is_empty(*node, *at_us) || self.has_deleted(*node, *at_us)
-                })
+            emptied: heir
+                .filter(|(node, at_us)| has_deleted || self.is_empty(*node, *at_us))
                 .map(|(node, _)| self.history.slots.shard(node)),
         };
         let mut moments = self.faults();
@@ -274,17 +273,11 @@ impl<'a> Loss<'a> {
         changes.last() == Some(KeyspaceChange::Emptied)
     }
 
-    fn why(&self) -> WhyLost {
+    fn why(&self, heir_has_deleted: bool) -> WhyLost {
         let words = self.first.why.clone();
         match self.first.cause {
             LossCause::Superseded => WhyLost::SplitBrain,
-            LossCause::NotReplicated
-                if self
-                    .heir()
-                    .is_some_and(|(node, at_us)| self.has_deleted(node, at_us)) =>
-            {
-                WhyLost::Other(words)
-            }
+            LossCause::NotReplicated if heir_has_deleted => WhyLost::Other(words),
             LossCause::NotReplicated => WhyLost::NotReplicated,
             LossCause::Forced => WhyLost::Forced,
             LossCause::NotPersisted => self
