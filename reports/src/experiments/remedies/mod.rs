@@ -20,7 +20,7 @@ use crate::results::summary::command_line;
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, counted, labelled};
 
-/// The table has them only if a remedy reduces them.
+/// The table has them only if a remedy changes them.
 const FURTHER_COLUMNS: [(Harm, &str); 3] = [
     (Harm::FailedOperations, "failed"),
     (Harm::FailoversWithoutCrash, "failovers"),
@@ -64,11 +64,12 @@ pub struct Remedy {
     pub cautions: Vec<String>,
 }
 
-/// Whether a sentence has today's mean. Beside the figures of one run, that would be a second figure for the same thing.
+/// Where the sentences of a remedy stand. Each figure stands once.
 #[derive(Clone, Copy)]
-pub(crate) enum Start {
-    Named,
-    Omitted,
+pub(crate) enum Place {
+    BelowTable,
+    /// Beside the figures of one run, today's mean would be a second figure for the same thing.
+    BesideRun,
 }
 
 impl Remedies {
@@ -134,23 +135,36 @@ impl Remedies {
         }
     }
 
-    /// `the outage from 8 s to 3 s`
-    pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm], start: Start) -> String {
-        let each = harms.iter().map(|harm| {
-            let (name, after) = (harm.name(), harm.words(remedy.means[harm]));
-            match start {
-                Start::Named => {
-                    format!("{name} from {} to {after}", harm.words(self.as_it_is[harm]))
+    /// `the outage to 3 s`
+    pub(crate) fn changes(&self, remedy: &Remedy, harms: &[Harm], place: Place) -> String {
+        let each = harms.iter().filter_map(|harm| {
+            let name = harm.name();
+            let [before, after] =
+                [&self.as_it_is, &remedy.means].map(|means| harm.words(means[harm]));
+            match place {
+                Place::BesideRun => Some(format!("{name} to {after}")),
+                Place::BelowTable if self.has_column(*harm) => Some(name.to_owned()),
+                Place::BelowTable
+                    if *harm == Harm::OutageMs && harms.contains(&Harm::WriteGapMs) =>
+                {
+                    None
                 }
-                Start::Omitted => format!("{name} to {after}"),
+                Place::BelowTable => Some(format!("{name} from {before} to {after}")),
             }
         });
         list(&each.collect::<Vec<_>>())
     }
 
+    fn has_column(&self, harm: Harm) -> bool {
+        let changes =
+            |remedy: &Remedy| remedy.reduces.contains(&harm) || remedy.increases.contains(&harm);
+        matches!(harm, Harm::WriteGapMs | Harm::LostWrites)
+            || harm != Harm::OutageMs && self.remedies.iter().any(changes)
+    }
+
     /// Sentences: all about lost data, the worst price in other failures, and what gets worse in the drill. Then those that
     /// can be folded.
-    pub(crate) fn prices(&self, remedy: &Remedy, start: Start) -> [Vec<String>; 2] {
+    pub(crate) fn prices(&self, remedy: &Remedy, place: Place) -> [Vec<String>; 2] {
         let (lost, others) = remedy
             .increases
             .iter()
@@ -160,16 +174,16 @@ impl Remedies {
             .filter(|price| !remedy.losses.contains(price))
             .cloned();
         let shown = [
-            self.increases(remedy, lost, start),
+            self.increases(remedy, lost, place),
             remedy.losses.clone(),
             elsewhere.next().into_iter().collect(),
-            self.increases(remedy, others, start),
+            self.increases(remedy, others, place),
         ];
         [shown.concat(), elsewhere.collect()]
     }
 
     /// A harm that has become a lower bound is a cost too.
-    fn increases(&self, remedy: &Remedy, harms: Vec<Harm>, start: Start) -> Vec<String> {
+    fn increases(&self, remedy: &Remedy, harms: Vec<Harm>, place: Place) -> Vec<String> {
         let (raised, unknown): (Vec<Harm>, Vec<Harm>) = harms
             .into_iter()
             .partition(|harm| remedy.means[harm].value > self.as_it_is[harm].value);
@@ -177,7 +191,7 @@ impl Remedies {
         if !raised.is_empty() {
             all.push(format!(
                 "It raises {}.",
-                self.changes(remedy, &raised, start)
+                self.changes(remedy, &raised, place)
             ));
         }
         if !unknown.is_empty() {
@@ -190,17 +204,9 @@ impl Remedies {
         all
     }
 
-    /// Writes stop for as long as the clients say. An outage also has the time in which writes are taken and then lost.
     fn table(&self) -> String {
-        let is_shown = |harm: &Harm| {
-            self.remedies
-                .iter()
-                .any(|remedy| remedy.reduces.contains(harm))
-        };
-        let further = FURTHER_COLUMNS
-            .into_iter()
-            .filter(|(harm, _)| is_shown(harm));
-        let further = Vec::from_iter(further);
+        let further = FURTHER_COLUMNS.into_iter();
+        let further: Vec<_> = further.filter(|(harm, _)| self.has_column(*harm)).collect();
         let headline = self.headline();
         let mut columns = vec![
             (headline.as_str(), Side::Left),
@@ -217,19 +223,9 @@ impl Remedies {
             .into_iter()
             .chain(rows)
         {
-            let [outage, gap] = [Harm::OutageMs, Harm::WriteGapMs].map(|harm| means[&harm]);
-            let stop = if gap.value > 0.0
-                && (gap.value - outage.value).abs() >= Harm::WriteGapMs.least()
-            {
-                gap
-            } else {
-                outage
-            };
-            let at_least = stop.at_least || outage.at_least;
-            let stop = Value { at_least, ..stop };
             let mut cells = vec![
                 title,
-                Harm::OutageMs.words(stop),
+                Harm::OutageMs.words(writes_stop(means)),
                 Harm::LostWrites.words(means[&Harm::LostWrites]),
             ];
             cells.extend(further.iter().map(|(harm, _)| harm.words(means[harm])));
@@ -239,7 +235,7 @@ impl Remedies {
     }
 
     fn lines_of(&self, number: u32, remedy: &Remedy, has_details: bool) -> String {
-        let [mut costs, mut folded] = self.prices(remedy, Start::Named);
+        let [mut costs, mut folded] = self.prices(remedy, Place::BelowTable);
         if has_details {
             costs.append(&mut folded);
         }
@@ -265,6 +261,20 @@ impl Remedies {
             "   Try it: {}\n",
             Vec::from_iter(options).join(" \\\n           ")
         )
+    }
+}
+
+/// For as long as the clients say, because an outage also has the time in which writes are taken and then lost. If they have
+/// seen no gap, or about the same, it is the outage: that is the figure of the answer above the table.
+fn writes_stop(means: &BTreeMap<Harm, Value>) -> Value {
+    let [outage, gap] = [Harm::OutageMs, Harm::WriteGapMs].map(|harm| means[&harm]);
+    let differs = (gap.value - outage.value).abs() >= Harm::WriteGapMs.least();
+    if gap.value == 0.0 || !differs {
+        return outage;
+    }
+    Value {
+        at_least: gap.at_least || outage.at_least,
+        ..gap
     }
 }
 

@@ -3,7 +3,7 @@
 use maud::html;
 
 use super::lead::with_code;
-use crate::experiments::remedies::{Remedies, Start};
+use crate::experiments::remedies::{Place, Remedies};
 
 /// HTML. Each button has the index of its remedy.
 #[must_use]
@@ -13,8 +13,8 @@ pub fn remedies(found: &Remedies) -> String {
             div.remedy {
                 button type="button" data-remedy=(index) aria-label={ "Try " (remedy.title) } { "Try" }
                 b { (remedy.title) }
-                p.valid { (remedy.how) " On average, it cuts " (found.changes(remedy, &remedy.reduces, Start::Omitted)) "." }
-                @let [prices, more] = found.prices(remedy, Start::Omitted);
+                p.valid { (remedy.how) " On average, it cuts " (found.changes(remedy, &remedy.reduces, Place::BesideRun)) "." }
+                @let [prices, more] = found.prices(remedy, Place::BesideRun);
                 p.note { "Cost:" @for sentence in prices.iter().chain(&remedy.cautions) { " " (with_code(sentence)) } }
                 @if !more.is_empty() {
                     details.note { summary { (more.len()) " more in other failures" } (more.join(" ")) }
