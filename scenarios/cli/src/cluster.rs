@@ -9,7 +9,6 @@ use redrill::import::{ImportError, RealCluster};
 use redrill_node::ServerVersion;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::exit::OrExit;
 use crate::import::{AccessArguments, Import, SourceArguments, Target};
 use crate::output::ViewArguments;
 use crate::scripts::REPAIR_FOLDER;
@@ -126,17 +125,26 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
         ViewArguments::default().report(&import.screen(out.unwrap_or(Path::new(REPAIR_FOLDER))));
     }
     import.check_start()?;
-    let file = keep(&import.examined.drill.text, out).or_exit(Exit::Usage)?;
+    let file = keep(&import.examined.drill.text, out).map_err(|why| match why {
+        NotKept::Unreadable(_) => Exit::InvalidDrill.because(why),
+        NotKept::NotWritten(_) => Exit::Usage.because(why),
+    })?;
     output::message(&format!("imported the cluster as {}", file.display()));
     Ok(file)
 }
 
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NotKept {
+    #[error(transparent)]
+    Unreadable(#[from] toml::de::Error),
+    #[error("{0}")]
+    NotWritten(String),
+}
+
 /// Writes the drill of an import. Its name follows from its keys, so that a later import leaves the commands of this result
 /// intact.
-pub(crate) fn keep(text: &str, out: Option<&Path>) -> Result<PathBuf, String> {
-    let keys = text
-        .parse::<toml::Table>()
-        .map_err(|error| error.to_string())?;
+pub(crate) fn keep(text: &str, out: Option<&Path>) -> Result<PathBuf, NotKept> {
+    let keys: toml::Table = text.parse()?;
     let name = format!(
         "cluster-{:08x}.toml",
         xxh3_64(keys.to_string().as_bytes()) as u32
@@ -145,7 +153,7 @@ pub(crate) fn keep(text: &str, out: Option<&Path>) -> Result<PathBuf, String> {
     // Comments have figures of the moment, such as the lag. With new ones, an interrupted sweep would start again.
     let is_saved = redrill::read_text(&file).is_ok_and(|old| old.parse() == Ok(keys));
     if !is_saved {
-        files::write_text(&file, text)?;
+        files::write_text(&file, text).map_err(NotKept::NotWritten)?;
     }
     Ok(file)
 }

@@ -115,7 +115,8 @@ impl Document {
         if examined.diagnosis.is_unlike_its_drill {
             return Err("no simulation can begin from this state of the cluster. `redrill incident` explains it".to_owned());
         }
-        let file = crate::cluster::keep(&examined.drill.text, None)?;
+        let file =
+            crate::cluster::keep(&examined.drill.text, None).map_err(|why| why.to_string())?;
         let changes = vec![redrill::on_cluster(&file)];
         let drill = Drill::from_text(Path::new("lab.toml"), "", &changes, self.servers.clone());
         let drill = drill.map_err(|invalid| Rejection::Invalid(invalid).in_words())?;
