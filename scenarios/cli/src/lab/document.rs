@@ -6,11 +6,15 @@ use std::path::{Path, PathBuf};
 
 use redrill::import::RealCluster;
 use redrill::internal::named_files;
+use redrill::reports::summary::ON_CLUSTER;
 use redrill::{Drill, InvalidDrill, LibraryDrill, RealServers};
 
 use crate::{Exit, files};
 
 const STARTER: &str = include_str!("starter.toml");
+
+/// The name of a drill that the lab has begun.
+const UNNAMED: &str = "lab.toml";
 
 #[derive(Debug)]
 pub(super) struct Document {
@@ -22,8 +26,6 @@ pub(super) struct Document {
     /// The text that was opened, saved or downloaded last.
     saved: String,
     named_files: Vec<String>,
-    /// The overrides of the command line that fit any drill.
-    changes: Vec<String>,
 }
 
 /// Why a text is no drill for the lab.
@@ -42,17 +44,12 @@ impl Document {
         servers: RealServers,
     ) -> Result<(Self, Drill), Exit> {
         let all = crate::changes(cluster, None, set);
-        let changes = all
-            .iter()
-            .filter(|change| !change.starts_with("step") && !change.starts_with("duration"))
-            .cloned()
-            .collect();
         let read = match drill {
             Some(path) => Drill::from_file_on(path, &all, servers.clone()),
             None if cluster.is_some() => {
-                Drill::from_text(Path::new("lab.toml"), "", &all, servers.clone())
+                Drill::from_text(Path::new(UNNAMED), "", &all, servers.clone())
             }
-            None => Drill::from_text(Path::new("lab.toml"), STARTER, set, servers.clone()),
+            None => Drill::from_text(Path::new(UNNAMED), STARTER, set, servers.clone()),
         };
         let read = files::checked(read)?;
         let file = drill.filter(|path| path.is_file());
@@ -68,7 +65,6 @@ impl Document {
             on_disk: file.and_then(|path| std::fs::read(path).ok()),
             named_files: named_files(&text),
             saved: text,
-            changes,
         };
         let drill = Drill::from_text(
             &document.path,
@@ -87,18 +83,20 @@ impl Document {
         Drill::from_text(&self.path, text, &[], self.servers.clone()).map_err(Rejection::Invalid)
     }
 
-    /// On the cluster that the command line has named.
-    pub(super) fn text_of(&self, drill: &LibraryDrill) -> Result<String, String> {
-        if self.changes.is_empty() {
+    fn read(&self, name: &str, text: &str, overrides: &[String]) -> Result<Drill, String> {
+        Drill::from_text(Path::new(name), text, overrides, self.servers.clone())
+            .map_err(|invalid| Rejection::Invalid(invalid).in_words())
+    }
+
+    pub(super) fn text_of(
+        &self,
+        drill: &LibraryDrill,
+        overrides: &[String],
+    ) -> Result<String, String> {
+        if overrides.is_empty() {
             return Ok(drill.text.to_owned());
         }
-        let read = Drill::from_text(
-            Path::new(drill.name),
-            drill.text,
-            &self.changes,
-            self.servers.clone(),
-        )
-        .map_err(|invalid| Rejection::Invalid(invalid).in_words())?;
+        let read = self.read(drill.name, drill.text, overrides)?;
         // Two nodes would stand for the zone, and the page has no place for that warning.
         if read.scenario().cluster.zones.len() < 2 && drill.text.contains("\"zone:") {
             return Err("it has no zones. Name them with `redrill import --zone`".to_owned());
@@ -106,8 +104,12 @@ impl Document {
         Ok(merged(&read).unwrap_or_else(|| drill.text.to_owned()))
     }
 
-    /// The drill for a list of nodes. The library then runs on that cluster too.
-    pub(super) fn import(&mut self, list: &str) -> Result<String, String> {
+    /// The text of the drill for a list of nodes, and the overrides with its cluster in place of the old one.
+    pub(super) fn import(
+        &self,
+        list: &str,
+        overrides: &[String],
+    ) -> Result<(String, Vec<String>), String> {
         const NAME: &str = "the pasted text";
         let cluster = RealCluster::parse(list, NAME).map_err(|error| error.to_string())?;
         let examined = cluster.with_paste(NAME, list).examine("imported", &[]);
@@ -117,11 +119,14 @@ impl Document {
         }
         let file =
             crate::cluster::keep(&examined.drill.text, None).map_err(|why| why.to_string())?;
-        let changes = vec![redrill::on_cluster(&file)];
-        let drill = Drill::from_text(Path::new("lab.toml"), "", &changes, self.servers.clone());
-        let drill = drill.map_err(|invalid| Rejection::Invalid(invalid).in_words())?;
-        self.changes = changes;
-        merged(&drill).ok_or_else(|| "the import has no cluster".to_owned())
+        let overrides = crate::changes(
+            Some(&file),
+            None,
+            &without(overrides, ["cluster", ON_CLUSTER]),
+        );
+        let text =
+            merged(&self.read(UNNAMED, "", &overrides)?).ok_or("the import has no cluster")?;
+        Ok((text, overrides))
     }
 
     pub(super) const fn has_file(&self) -> bool {
@@ -191,6 +196,16 @@ impl Rejection {
             }
         }
     }
+}
+
+/// The overrides of a command line that fit any drill.
+pub(super) fn general_overrides(cluster: Option<&Path>, set: &[String]) -> Vec<String> {
+    crate::changes(cluster, None, &without(set, ["step", "duration"]))
+}
+
+fn without(overrides: &[String], keys: [&str; 2]) -> Vec<String> {
+    let is_kept = |change: &&String| !keys.iter().any(|key| change.starts_with(key));
+    overrides.iter().filter(is_kept).cloned().collect()
 }
 
 /// One text with all overrides, below the opening comment of the drill, which may no longer be true.

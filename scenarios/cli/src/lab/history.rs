@@ -10,17 +10,24 @@ const MOST_BYTES: usize = 50_000_000;
 pub(super) type Gesture = u64;
 
 #[derive(Debug)]
-pub(super) struct History {
+struct Version {
     text: String,
-    earlier: VecDeque<String>,
-    later: Vec<String>,
+    /// What the drills of the library get: the last cluster that the user has named or pasted, and `--set`.
+    overrides: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(super) struct History {
+    present: Version,
+    earlier: VecDeque<Version>,
+    later: Vec<Version>,
     gesture: Option<Gesture>,
 }
 
 impl History {
-    pub(super) const fn new(text: String) -> Self {
+    pub(super) const fn new(text: String, overrides: Vec<String>) -> Self {
         Self {
-            text,
+            present: Version { text, overrides },
             earlier: VecDeque::new(),
             later: Vec::new(),
             gesture: None,
@@ -28,13 +35,24 @@ impl History {
     }
 
     pub(super) fn text(&self) -> &str {
-        &self.text
+        &self.present.text
+    }
+
+    pub(super) fn overrides(&self) -> &[String] {
+        &self.present.overrides
+    }
+
+    /// For the present text, and those that follow it.
+    pub(super) fn set_overrides(&mut self, overrides: Vec<String>) {
+        self.present.overrides = overrides;
     }
 
     /// The text before a gesture began.
     pub(super) fn before(&self, gesture: Option<Gesture>) -> &str {
-        let earlier = self.earlier.back().filter(|_| self.continues(gesture));
-        earlier.unwrap_or(&self.text)
+        match self.earlier.back() {
+            Some(earlier) if self.continues(gesture) => &earlier.text,
+            Some(_) | None => self.text(),
+        }
     }
 
     fn continues(&self, gesture: Option<Gesture>) -> bool {
@@ -42,20 +60,21 @@ impl History {
     }
 
     pub(super) fn change(&mut self, text: String, gesture: Option<Gesture>) {
-        if text == self.text {
+        if text == self.text() {
             return;
         }
-        let before = std::mem::replace(&mut self.text, text);
+        let overrides = self.present.overrides.clone();
+        let before = std::mem::replace(&mut self.present, Version { text, overrides });
         if !self.continues(gesture) {
             self.earlier.push_back(before);
         }
         self.gesture = gesture;
         self.later.clear();
-        let mut bytes: usize = self.earlier.iter().map(String::len).sum();
+        let mut bytes: usize = self.earlier.iter().map(|version| version.text.len()).sum();
         while (self.earlier.len() > MOST_TEXTS || bytes > MOST_BYTES)
             && let Some(oldest) = self.earlier.pop_front()
         {
-            bytes -= oldest.len();
+            bytes -= oldest.text.len();
         }
     }
 
@@ -68,16 +87,17 @@ impl History {
     }
 
     pub(super) fn undo(&mut self) {
-        if let Some(text) = self.earlier.pop_back() {
-            self.later.push(std::mem::replace(&mut self.text, text));
+        if let Some(version) = self.earlier.pop_back() {
+            self.later
+                .push(std::mem::replace(&mut self.present, version));
             self.gesture = None;
         }
     }
 
     pub(super) fn redo(&mut self) {
-        if let Some(text) = self.later.pop() {
+        if let Some(version) = self.later.pop() {
             self.earlier
-                .push_back(std::mem::replace(&mut self.text, text));
+                .push_back(std::mem::replace(&mut self.present, version));
         }
     }
 }

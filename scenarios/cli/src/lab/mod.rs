@@ -115,6 +115,7 @@ fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {
     let lab = Arc::new(Lab::new(
         document,
         drill,
+        document::general_overrides(arguments.cluster.file.as_deref(), &arguments.set),
         arguments.seed,
         Backup::new().or_exit(Exit::NothingRan)?,
     ));

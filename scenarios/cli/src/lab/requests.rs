@@ -96,7 +96,7 @@ impl Request {
                 lab.change(|state| {
                     let text = state
                         .document
-                        .text_of(&drill)
+                        .text_of(&drill, state.history.overrides())
                         .map_err(|why| format!("{name} does not fit your cluster: {why}"))?;
                     state.open(text)
                 })
@@ -177,7 +177,7 @@ impl State {
     fn open(&mut self, text: String) -> Result<(), String> {
         self.leave();
         self.console.clear();
-        self.seed = 0;
+        self.seed = self.first_seed;
         self.replace_text(text, None)
     }
 
@@ -187,8 +187,10 @@ impl State {
                 "a list of nodes would replace your file. Start the lab without one".to_owned(),
             );
         }
-        let text = self.document.import(list)?;
-        self.open(text)
+        let (text, overrides) = self.document.import(list, self.history.overrides())?;
+        self.open(text)?;
+        self.history.set_overrides(overrides);
+        Ok(())
     }
 
     fn try_remedy(&mut self, index: usize) -> Result<(), String> {

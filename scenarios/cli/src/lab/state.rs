@@ -36,6 +36,8 @@ pub(super) struct State {
     pub(super) current: Variant,
     pub(super) pinned: Option<Variant>,
     pub(super) seed: u64,
+    /// That of the command line. Each drill opens with it.
+    pub(super) first_seed: u64,
     /// The last variant for which the user has asked for a repair.
     pub(super) repaired: Option<u64>,
     pub(super) shown: Option<Shown>,
@@ -159,14 +161,21 @@ impl State {
 }
 
 impl Lab {
-    pub(super) fn new(document: Document, drill: Drill, seed: u64, backup: Backup) -> Self {
+    pub(super) fn new(
+        document: Document,
+        drill: Drill,
+        overrides: Vec<String>,
+        seed: u64,
+        backup: Backup,
+    ) -> Self {
         let state = State {
             document,
-            history: History::new(drill.text().to_owned()),
+            history: History::new(drill.text().to_owned(), overrides),
             rejection: None,
             current: Variant::new(0, drill),
             pinned: None,
             seed,
+            first_seed: seed,
             backup,
             game: None,
             repaired: None,

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::document::Document;
+use super::document::{Document, general_overrides};
 use super::edit::Edit;
 
 fn edited(text: &str, edit: Value) -> String {
@@ -66,7 +66,10 @@ fn a_drill_of_the_library_runs_on_the_cluster_of_the_command_line() {
     for (cluster, masters) in [(Some(file.path()), 5), (None, 3)] {
         let (document, _) = Document::open(None, cluster, &[], Default::default()).unwrap();
         let text = document
-            .text_of(&redrill::LibraryDrill::named("az-loss").unwrap())
+            .text_of(
+                &redrill::LibraryDrill::named("az-loss").unwrap(),
+                &general_overrides(cluster, &[]),
+            )
             .unwrap();
         assert_eq!(
             text.contains("about the original drill"),
@@ -127,4 +130,18 @@ fn overrides_become_text_that_means_the_same_and_keeps_the_comments() {
         );
         assert!(changed.contains("# why"), "{changed}");
     }
+}
+
+#[test]
+fn undo_takes_back_the_cluster_of_a_paste() {
+    let mut history = super::history::History::new("first".to_owned(), Vec::new());
+    history.change("pasted".to_owned(), None);
+    history.set_overrides(vec!["on-cluster=pasted.toml".to_owned()]);
+    history.change("edited".to_owned(), None);
+    let has_cluster = [(); 3].map(|()| {
+        let has_cluster = !history.overrides().is_empty();
+        history.undo();
+        has_cluster
+    });
+    assert_eq!(has_cluster, [true, true, false]);
 }

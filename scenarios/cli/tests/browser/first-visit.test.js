@@ -70,6 +70,12 @@ inLab("a pasted cluster opens with its addresses, and a host can be killed", {},
   assert.match(await lab.card("m1"), /192.0.2.1:6379/);
 });
 
+inLab("a paste keeps the settings of the command line, and replaces its cluster", { words: ["--set", "cluster.masters=5", "--set", "config.cluster-node-timeout=3000"] }, async (lab) => {
+  await lab.type(nodes(3));
+  assert.match(await lab.node("r1").innerText(), /192.0.2.1:6380/);
+  assert.equal(await lab.page.locator("#node-timeout").inputValue(), "3000");
+});
+
 inLab("a search finds a node by its address, and the first kill outlasts its failover", {}, async (lab) => {
   await lab.type(nodes(11));
   await lab.page.locator("#node-search").fill("192.0.2.10");

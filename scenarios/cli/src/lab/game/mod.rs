@@ -134,8 +134,9 @@ impl State {
             .map_err(|why| format!("this game does not fit your cluster: {}", why.in_words()))?;
         let backup = Backup::new()?;
         self.leave();
+        let history = History::new(exercise.text.clone(), self.history.overrides().to_vec());
         let outside = Outside {
-            history: std::mem::replace(&mut self.history, History::new(exercise.text.clone())),
+            history: std::mem::replace(&mut self.history, history),
             drill: Arc::clone(&self.current.drill),
             pinned: self.pinned.take(),
             seed: std::mem::replace(&mut self.seed, number.into()),
