@@ -99,17 +99,16 @@ impl Slots {
     /// That of its newest claim.
     pub(crate) fn shard_of_slot(&self, slot: u16, at_us: u64) -> Option<NodeNumber> {
         let (_, claims) = self.claims.range(..=slot).next_back()?;
-        let present = claims.iter().filter(|claim| claim.span.contains(at_us));
-        Some(present.max_by_key(|claim| claim.config_epoch)?.shard)
+        Some(newest(claims, at_us)?.shard)
     }
 
     /// The masters with slots. One that was replaced is none of them, even if it has not learned that yet.
     pub(crate) fn owners(&self, at_us: u64) -> BTreeSet<NodeNumber> {
-        let newest = self.claims.values().filter_map(|claims| {
-            let present = claims.iter().filter(|claim| claim.span.contains(at_us));
-            present.max_by_key(|claim| claim.config_epoch)
-        });
-        newest.map(|claim| claim.node).collect()
+        let winning = self
+            .claims
+            .values()
+            .filter_map(|claims| newest(claims, at_us));
+        winning.map(|claim| claim.node).collect()
     }
 
     fn count(&self, at_us: u64, counts: impl Fn(&Claim) -> bool) -> usize {
@@ -310,4 +309,9 @@ fn replaced(
         losing_us,
         fault,
     }
+}
+
+fn newest(claims: &[Claim], at_us: u64) -> Option<&Claim> {
+    let present = claims.iter().filter(|claim| claim.span.contains(at_us));
+    present.max_by_key(|claim| claim.config_epoch)
 }

@@ -52,7 +52,7 @@ pub(crate) fn time(us: u64) -> String {
 }
 
 /// A time that somebody has chosen: `5 s`, `2.5 s`.
-fn exact_time(us: u64) -> String {
+pub(crate) fn exact_time(us: u64) -> String {
     format!("{} s", us as f64 / 1e6)
 }
 

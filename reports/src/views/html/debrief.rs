@@ -30,11 +30,16 @@ impl Debrief {
     /// The first attempt is that of the player.
     #[must_use]
     pub fn new(title: &str, lesson: &str, attempts: &[Attempt]) -> Self {
-        let grade = Grade::of(attempts);
-        let (word, class) = grade.badge();
+        let ((word, class), words) = match Grade::of(attempts) {
+            Some(grade) => (grade.badge(), grade.words()),
+            None => (
+                ("NO GRADE", "unknown"),
+                "There is no reference answer to compare yours with.".to_owned(),
+            ),
+        };
         let note = html! { (title) ". " b { "Lesson: " } (lesson) };
         Self {
-            headline: lead::headline(word, class, &grade.words(), &note).into_string(),
+            headline: lead::headline(word, class, &words, &note).into_string(),
             table: comparison(title, attempts),
         }
     }

@@ -19,29 +19,19 @@ pub(super) struct Score<'a> {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Grade<'a> {
-    /// The player's run, or all others, could not be measured.
-    Unknown,
-    StillDown {
-        own: Score<'a>,
-        best: Score<'a>,
-    },
-    LostMore {
-        own: Score<'a>,
-        best: Score<'a>,
-    },
-    Slower {
-        own: Score<'a>,
-        best: Score<'a>,
-    },
-    Equal {
-        own: Score<'a>,
-        best: Score<'a>,
-    },
-    Better {
-        own: Score<'a>,
-        best: Score<'a>,
-    },
+pub(super) struct Grade<'a> {
+    rank: Rank,
+    own: Score<'a>,
+    best: Score<'a>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Rank {
+    StillDown,
+    LostMore,
+    Slower,
+    Equal,
+    Better,
 }
 
 impl<'a> Score<'a> {
@@ -65,15 +55,14 @@ impl<'a> Score<'a> {
 }
 
 impl<'a> Grade<'a> {
-    pub(super) fn of(attempts: &'a [Attempt]) -> Self {
-        let others: Vec<Score<'a>> = attempts.iter().skip(1).filter_map(Score::of).collect();
-        match attempts.first().and_then(Score::of) {
-            Some(own) => Self::between(own, &others),
-            None => Self::Unknown,
-        }
+    /// `None` if the player's run, or all others, could not be measured.
+    pub(super) fn of(attempts: &'a [Attempt]) -> Option<Self> {
+        let (own, others) = attempts.split_first()?;
+        let others: Vec<Score<'a>> = others.iter().filter_map(Score::of).collect();
+        Self::between(Score::of(own)?, &others)
     }
 
-    fn between(own: Score<'a>, others: &[Score<'a>]) -> Self {
+    fn between(own: Score<'a>, others: &[Score<'a>]) -> Option<Self> {
         let ended = others.iter().copied().filter(|one| !one.outage.at_least);
         let safest = ended
             .clone()
@@ -85,103 +74,63 @@ impl<'a> Grade<'a> {
             } else {
                 best
             }
-        });
-        let Some(best) = best else {
-            return Self::Unknown;
-        };
+        })?;
         let later_ms = own.outage.value - best.outage.value;
-        if own.outage.at_least {
-            Self::StillDown { own, best }
+        let rank = if own.outage.at_least {
+            Rank::StillDown
         } else if own.loses_more(best) {
-            Self::LostMore { own, best }
+            Rank::LostMore
         } else if best.loses_more(own) || later_ms < -SAME_MS {
-            Self::Better { own, best }
+            Rank::Better
         } else if later_ms > GRACE_MS {
-            Self::Slower { own, best }
+            Rank::Slower
         } else {
-            Self::Equal { own, best }
-        }
+            Rank::Equal
+        };
+        Some(Self { rank, own, best })
     }
 
     /// With the class of its colour.
     pub(super) const fn badge(self) -> (&'static str, &'static str) {
-        match self {
-            Self::Unknown => ("NO GRADE", "unknown"),
-            Self::StillDown { .. } => ("STILL DOWN", "invalid"),
-            Self::LostMore { .. } => ("DATA LOST", "invalid"),
-            Self::Slower { own, .. } => ("SOLVED", own.class()),
-            Self::Equal { own, .. } | Self::Better { own, .. } => ("WON", own.class()),
+        match self.rank {
+            Rank::StillDown => ("STILL DOWN", "invalid"),
+            Rank::LostMore => ("DATA LOST", "invalid"),
+            Rank::Slower => ("SOLVED", self.own.class()),
+            Rank::Equal | Rank::Better => ("WON", self.own.class()),
         }
     }
 
     pub(super) fn words(self) -> String {
-        let outage = |score: Score<'_>| short_time(score.outage.value);
-        let lost = |score: Score<'_>| counted(score.lost, "write");
-        let (sentence, own, best) = match self {
-            Self::Unknown => {
-                return "There is no reference answer to compare yours with.".to_owned();
-            }
-            Self::StillDown { own, best } if own.loses_more(best) => {
-                return format!(
-                    "The outage had not ended when the game did, and you lost {}. The best answer was: {}.",
-                    lost(own),
-                    best.title
-                );
-            }
-            Self::StillDown { best, .. } => {
-                return format!(
-                    "The outage had not ended when the game did. The best answer was: {}.",
-                    best.title
-                );
-            }
-            Self::LostMore { own, best } => {
-                return format!(
-                    "You lost {}. The best answer lost {}: {}.",
-                    lost(own),
-                    best.lost,
-                    best.title
-                );
-            }
-            Self::Better { own, best } if best.loses_more(own) => {
-                return format!(
-                    "You lost {}, and the best reference answer lost {}.",
-                    lost(own),
-                    best.lost
-                );
-            }
-            Self::Better { own, best } => (
-                format!(
-                    "Your outage lasted {}, and that of the best reference answer {}.",
-                    outage(own),
-                    outage(best)
-                ),
-                own,
-                best,
-            ),
-            Self::Slower { own, best } => (
-                format!(
-                    "Your outage lasted {}, and that of the best answer {}: {}.",
-                    outage(own),
-                    outage(best),
-                    best.title
-                ),
-                own,
-                best,
-            ),
-            Self::Equal { own, best } => (
-                format!("You did about as well as the best answer: {}.", best.title),
-                own,
-                best,
-            ),
+        let Self { rank, own, best } = self;
+        let [outage, best_outage] = [own, best].map(|score| short_time(score.outage.value));
+        let (lost, best_lost, title) = (counted(own.lost, "write"), best.lost, best.title);
+        let with_losses = |sentence: String| match own.lost {
+            0 => sentence,
+            _ => format!("{sentence} You lost {lost}, and that answer lost {best_lost}."),
         };
-        if own.lost == 0 {
-            return sentence;
+        match rank {
+            Rank::StillDown if own.loses_more(best) => format!(
+                "The outage had not ended when the game did, and you lost {lost}. The best answer was: {title}."
+            ),
+            Rank::StillDown => {
+                format!("The outage had not ended when the game did. The best answer was: {title}.")
+            }
+            Rank::LostMore => {
+                format!("You lost {lost}. The best answer lost {best_lost}: {title}.")
+            }
+            Rank::Better if best.loses_more(own) => {
+                format!("You lost {lost}, and the best reference answer lost {best_lost}.")
+            }
+            Rank::Better => with_losses(format!(
+                "Your outage lasted {outage}, and that of the best reference answer {best_outage}."
+            )),
+            Rank::Slower => with_losses(format!(
+                "Your outage lasted {outage}, and that of the best answer {best_outage}: {title}."
+            )),
+            Rank::Equal => with_losses(format!(
+                "You did about as well as the best answer: {title}."
+            )),
         }
-        format!(
-            "{sentence} You lost {}, and that answer lost {}.",
-            lost(own),
-            best.lost
-        )
     }
 }
 
@@ -211,13 +160,21 @@ mod tests {
             (score(1, 22.0), "WON"),
             (score(0, 12.0), "WON"),
         ] {
-            assert_eq!(Grade::between(own, &others).badge().0, wanted, "{own:?}");
+            assert_eq!(
+                Grade::between(own, &others).unwrap().badge().0,
+                wanted,
+                "{own:?}"
+            );
         }
     }
 
     #[test]
     fn a_loss_that_no_answer_avoids_is_named_and_is_no_defeat() {
-        let words = |lost| Grade::between(score(lost, 15.0), &[score(lost, 20.0)]).words();
+        let words = |lost| {
+            Grade::between(score(lost, 15.0), &[score(lost, 20.0)])
+                .unwrap()
+                .words()
+        };
         assert!(words(255).ends_with("You lost 255 writes, and that answer lost 255."));
         assert!(!words(0).contains("lost"));
     }

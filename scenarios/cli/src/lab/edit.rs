@@ -118,7 +118,7 @@ impl Persistence {
 impl Edit {
     /// `text` must be a valid drill with this cluster. The result need not be one.
     pub(super) fn apply(&self, text: &str, cluster: &Cluster) -> Result<String, String> {
-        let mut drill: DocumentMut = text.parse().map_err(|_| "the text is not valid TOML")?;
+        let mut drill = parse(text)?;
         match self {
             Self::Fault {
                 fault,
@@ -207,9 +207,13 @@ impl Fault {
     }
 }
 
+pub(super) fn parse(text: &str) -> Result<DocumentMut, &'static str> {
+    text.parse().map_err(|_| "the text is not valid TOML")
+}
+
 /// By step. With `each`, the steps of a run are not those of its text, so none has handles.
 pub(super) fn handles(text: &str) -> Vec<Handles> {
-    let Ok(mut drill) = text.parse::<DocumentMut>() else {
+    let Ok(mut drill) = parse(text) else {
         return Vec::new();
     };
     let can_last = |keys: &dyn TableLike| {

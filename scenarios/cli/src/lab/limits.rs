@@ -5,9 +5,8 @@
 
 use redrill::reports::remedies::Harm;
 use redrill::reports::summary::RunSummary;
-use toml_edit::DocumentMut;
 
-use super::edit::{section, set};
+use super::edit::{parse, section, set};
 use super::state::Variant;
 
 /// Other seeds can be this much slower than the worst one that has run.
@@ -15,11 +14,7 @@ const MARGIN: f64 = 1.25;
 
 /// The text of the drill with limits. Those that it has already stay.
 pub(super) fn added(variant: &Variant) -> Result<String, String> {
-    let mut drill: DocumentMut = variant
-        .drill
-        .text()
-        .parse()
-        .map_err(|_| "the text is not valid TOML")?;
+    let mut drill = parse(variant.drill.text())?;
     let runs: Vec<&RunSummary> = variant.runs.values().collect();
     let timeout_ms = variant.drill.scenario().config.cluster_node_timeout_ms as f64;
     let mut limits = vec![

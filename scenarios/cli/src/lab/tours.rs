@@ -4,9 +4,8 @@ use redrill::Drill;
 use redrill::sim::scenario::{Cluster, NodeSpec};
 use redrill_node::key_slot;
 use serde::{Deserialize, Serialize};
-use toml_edit::DocumentMut;
 
-use super::edit::{Edit, Fault, set, time};
+use super::edit::{Edit, Fault, parse, set, time};
 
 /// These keys say what happens to a cluster, and not what it is.
 pub(super) const STORY_KEYS: [&str; 7] = [
@@ -66,10 +65,7 @@ impl Tour {
             )],
             Self::LoseWrite => vec![fault(Fault::Cut, master.name.clone()), write_on(master)?],
         };
-        let mut keys: DocumentMut = drill
-            .text()
-            .parse()
-            .map_err(|_| "the text is not valid TOML")?;
+        let mut keys = parse(drill.text())?;
         if !scenario.steps.is_empty() || scenario.question.is_some() {
             keys.retain(|key, _| !STORY_KEYS.contains(&key));
         }
@@ -82,13 +78,15 @@ impl Tour {
 }
 
 fn victim(cluster: &Cluster) -> Option<&NodeSpec> {
-    let has_replica = |master: &usize| {
-        cluster
-            .nodes
-            .iter()
-            .any(|node| node.replica_of == Some(*master))
-    };
-    Some(&cluster.nodes[cluster.masters().find(has_replica)?])
+    let mut masters = cluster.masters();
+    Some(&cluster.nodes[masters.find(|master| has_replica(cluster, *master))?])
+}
+
+pub(super) fn has_replica(cluster: &Cluster, master: usize) -> bool {
+    cluster
+        .nodes
+        .iter()
+        .any(|node| node.replica_of == Some(master))
 }
 
 fn write_on(master: &NodeSpec) -> Result<Edit, String> {

@@ -7,7 +7,7 @@ use crate::drawing::model::Model;
 use crate::history::{History, NOTABLE_US};
 use crate::results::measures::Measures;
 use crate::results::summary::Answer;
-use crate::results::words::paragraph;
+use crate::results::words::{exact_time, paragraph};
 
 /// Events within this time are told by one caption.
 const TOGETHER_US: u64 = 100_000;
@@ -101,9 +101,9 @@ fn waits(history: &History<'_>, events: &[Caption]) -> Vec<Caption> {
         if absence.span.length_us() < timeout_us || timeout_us < 2 * NOTABLE_US {
             continue;
         }
-        let seconds = timeout_us as f64 / 1e6;
+        let timeout = exact_time(timeout_us);
         let waiting = format!(
-            "The other nodes get no answer from {name}. They wait for cluster-node-timeout ({seconds} s) before they suspect it."
+            "The other nodes get no answer from {name}. They wait for cluster-node-timeout ({timeout}) before they suspect it."
         );
         let agreeing = format!(
             "cluster-node-timeout is over. {name} is marked FAIL only when most masters suspect it (PFAIL), and one of them knows that."

@@ -7,7 +7,7 @@ use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::lab::tours::STORY_KEYS;
+use crate::lab::tours::{STORY_KEYS, has_replica};
 
 /// In its steps, `MASTER` and `REPLICAS` are one shard, and `MOST` is a majority of the masters. `OTHERS` lacks only `MASTER`.
 struct Kind {
@@ -163,13 +163,9 @@ impl Exercise {
 
 /// All masters, those with a replica first.
 fn victims(cluster: &Cluster, chance: usize) -> Result<Vec<usize>, &'static str> {
-    let has_replica = |master: &usize| {
-        cluster
-            .nodes
-            .iter()
-            .any(|node| node.replica_of == Some(*master))
-    };
-    let (mut masters, others): (Vec<_>, Vec<_>) = cluster.masters().partition(has_replica);
+    let (mut masters, others): (Vec<_>, Vec<_>) = cluster
+        .masters()
+        .partition(|master| has_replica(cluster, *master));
     let first = chance
         .checked_rem(masters.len())
         .ok_or("a game needs a master that has a replica")?;
