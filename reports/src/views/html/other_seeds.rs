@@ -4,7 +4,7 @@ use maud::html;
 
 use super::lead;
 use crate::experiments::remedies::Harm;
-use crate::results::summary::{Asker, RunSummary, Summary};
+use crate::results::summary::{Answer, RunSummary, Summary};
 use crate::results::words::paragraph;
 
 /// A harm is clearly larger from this factor on.
@@ -12,8 +12,7 @@ const CLEARLY: f64 = 2.0;
 
 /// HTML. `shown` is the seed of the picture.
 #[must_use]
-pub fn other_seeds(summary: &Summary, shown: u64) -> String {
-    let answer = summary.answer(Asker::default());
+pub fn other_seeds(summary: &Summary, answer: &Answer, shown: u64) -> String {
     let failed = summary.failed_seeds();
     let own = summary.runs.iter().find(|run| run.seed == shown);
     let is_worse = !failed.is_empty() && !failed.contains(&shown)
@@ -26,12 +25,17 @@ pub fn other_seeds(summary: &Summary, shown: u64) -> String {
         "Open the slowest run"
     };
     let has_harm = !failed.is_empty() || Harm::is_any_in(&summary.runs);
+    let failure = if is_worse {
+        lead::failure(answer)
+    } else {
+        None
+    };
     let markup = html! {
         p.seeds.worse[is_worse] {
             span {
             b { @if is_worse { "Other seeds are worse: " } @else { "Other seeds: " } }
-            (lead::verdict_badge(&answer))
-            (lead::with_code(&paragraph(answer.gist.iter().chain(lead::failure(&answer).filter(|_| is_worse)))))
+            (lead::verdict_badge(answer))
+            (lead::with_code(&paragraph(answer.gist.iter().chain(failure))))
             }
             @if let Some(seed) = summary.worst_seed().filter(|seed| has_harm && *seed != shown) {
                 button type="button" data-seed=(seed) { (button) }

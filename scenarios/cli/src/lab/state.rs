@@ -55,6 +55,7 @@ pub(super) struct Variant {
     /// Each valid edit gets the next number.
     pub(super) id: u64,
     pub(super) drill: Arc<Drill>,
+    pub(super) keys: toml::Table,
     pub(super) handles: Vec<Handles>,
     /// By seed.
     pub(super) runs: BTreeMap<u64, RunSummary>,
@@ -87,6 +88,7 @@ impl Variant {
     fn new(id: u64, drill: Drill) -> Self {
         Self {
             id,
+            keys: drill.keys(),
             handles: edit::handles(drill.text()),
             drill: Arc::new(drill),
             runs: BTreeMap::new(),

@@ -26,15 +26,17 @@ const MOST_MISTAKES: usize = 20;
 /// What never changes.
 pub(super) fn setup(state: &State) -> Value {
     // With a file, one slip would save a drill of the library over it.
-    let groups = LibraryDrill::groups().into_iter();
-    let library = groups
-        .filter(|_| !state.document.has_file())
-        .map(|(title, drills)| {
-            let drills = drills
-                .iter()
-                .map(|drill| json!({"name": drill.name, "question": drill.question()}));
-            json!({"title": title, "drills": drills.collect::<Vec<_>>()})
-        });
+    let groups = if state.document.has_file() {
+        Vec::new()
+    } else {
+        LibraryDrill::groups()
+    };
+    let library = groups.into_iter().map(|(title, drills)| {
+        let drills = drills
+            .iter()
+            .map(|drill| json!({"name": drill.name, "question": drill.question()}));
+        json!({"title": title, "drills": drills.collect::<Vec<_>>()})
+    });
     let plotted =
         PLOTTED.map(|measure| json!({"name": measure.name(), "meaning": measure.meaning()}));
     let document = &state.document;
@@ -63,7 +65,7 @@ pub(super) fn of(state: &State, version: u64) -> Value {
         })
         .collect();
     let game = state.secret_game().map(|game| {
-        let observed = state.shown.as_ref().filter(|_| state.is_shown()).and_then(|shown| shown.observed.as_ref());
+        let observed = state.shown.as_ref().filter(|shown| shown.run == state.wanted()).and_then(|shown| shown.observed.as_ref());
         json!({"number": game.number, "nowMs": game.now_ms, "endMs": game.end_ms(), "observed": observed.map(|observed| observed.until(game.now_ms))})
     });
     json!({
@@ -84,14 +86,14 @@ fn drill(state: &State) -> Value {
     let is_running = !state.is_shown() && state.current.failure.is_none();
     let scenario = state.current.drill.scenario();
     let debrief = state.game.as_ref().and_then(|game| game.debrief.as_ref());
-    let is_as_played = state.game.as_ref().is_some_and(|game| game.text() == text);
+    let as_played = state.game.as_ref().filter(|game| game.text() == text);
     // A tour replaces these keys, and one slip would save that over the user's own.
-    let keys = state.current.drill.keys();
+    let keys = &state.current.keys;
     let has_story = STORY_KEYS.iter().any(|key| keys.contains_key(*key));
     let has_tours = state.game.is_none() && (!state.document.has_file() || !has_story);
     json!({
         "tours": if has_tours { Tour::fitting(&scenario.cluster) } else { Vec::new() },
-        "grade": debrief.filter(|_| is_as_played).map(|debrief| &debrief.headline),
+        "grade": as_played.and_then(|game| Some(&game.debrief.as_ref()?.headline)),
         "question": question,
         "comment": question.map(|question| opening_comment(text, question)),
         "backup": state.backup_words(),
@@ -166,19 +168,20 @@ fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value
         runs.clone().cloned().collect(),
     );
     let assessment = (!variant.runs.is_empty()).then(|| summary.assessment());
+    let answer = (!variant.runs.is_empty()).then(|| summary.answer(Asker::default()));
     json!({
         "id": variant.id,
-        "difference": other.map(|other| differences::words(&variant.drill.keys(), &other.drill.keys())),
+        "difference": other.map(|other| differences::words(&variant.keys, &other.keys)),
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
         "hasAllSeeds": variant.missing_seed().is_none(),
         "cannotRun": variant.failure.is_some(),
         "assumesTimeout": variant.drill.lacks_fact(NODE_TIMEOUT),
-        "limits": variant.drill.keys().get("expect").and_then(|limits| limits.as_table()).map(ToString::to_string),
+        "limits": variant.keys.get("expect").and_then(|limits| limits.as_table()).map(ToString::to_string),
         "persistence": Persistence::of(&scenario.config),
         "engine": scenario.engine.name(),
         "passes": summary.outcome == DrillOutcome::Pass,
-        "verdict": assessment.as_ref().map(|_| summary.answer(Asker::default()).verdict_text(false)),
-        "otherSeeds": (variant.runs.len() > 1).then(|| other_seeds(&summary, shown_seed)),
+        "verdict": answer.as_ref().map(|answer| answer.verdict_text(false)),
+        "otherSeeds": answer.as_ref().and_then(|answer| (variant.runs.len() > 1).then(|| other_seeds(&summary, answer, shown_seed))),
         "answers": assessment.as_ref().map(Assessment::answers),
         "points": runs.map(point).collect::<Vec<_>>(),
     })

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Outcome};
+use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
@@ -32,45 +32,77 @@ struct Change {
 #[derive(Default, Serialize)]
 pub(super) struct Flows(Vec<Change>);
 
+/// The latest write of one client to one row.
+#[derive(Clone, Copy)]
+struct Latest {
+    issued_us: u64,
+    node: Option<NodeNumber>,
+    /// The time of its last change.
+    changed_us: u64,
+}
+
 impl Flows {
     pub(super) fn of(history: &History<'_>, seats: &Seats<'_>) -> Self {
+        let borders: Vec<_> = seats
+            .shown
+            .iter()
+            .map(|shard| borders(history, *shard))
+            .collect();
         let mut changes = Vec::new();
-        let mut last: LiteMap<(ClientNumber, usize), Change> = LiteMap::new();
+        let mut latest: LiteMap<(ClientNumber, usize), Latest> = LiteMap::new();
         for record in &history.trace.records {
-            let Event::Operation(operation) = &record.event else {
+            let Event::Operation(
+                write @ Operation {
+                    write: Some(_),
+                    client,
+                    issued_us,
+                    ..
+                },
+            ) = &record.event
+            else {
                 continue;
             };
-            let us = operation.issued_us;
-            let shard = operation
-                .write
-                .and_then(|_| history.slots.shard_of_slot(operation.slot, us));
+            let (client, issued_us) = (*client, *issued_us);
+            let shard = history.slots.shard_of_slot(write.slot, issued_us);
             let Some(row) = shard.and_then(|shard| seats.shown.binary_search(&shard).ok()) else {
                 continue;
             };
-            let client = operation.client;
-            let node = operation.node.filter(|_| operation.outcome == Outcome::Ok);
-            let before = last.get(&(client, row)).copied();
-            // A timeout is logged after the successes that were sent later.
-            if before.is_some_and(|before| before.us > us) {
-                continue;
-            }
-            let change = Change {
-                us,
-                client,
-                row,
-                node,
+            let node = if write.outcome == Outcome::Ok {
+                write.node
+            } else {
+                None
             };
-            last.insert((client, row), change);
+            let first_border = |from_us: u64| {
+                let border = borders[row].range(from_us..).next();
+                *border.filter(|us| **us <= record.at_us).unwrap_or(&from_us)
+            };
+            let early_us = issued_us.saturating_sub(EARLY_US);
+            let before = latest.get(&(client, row));
+            let changed_us = match before {
+                // A timeout is logged after the successes that were sent later.
+                Some(before) if before.issued_us > issued_us => continue,
+                Some(before) if before.node == node => before.changed_us,
+                Some(before) => {
+                    first_border(early_us.max(before.issued_us + 1)).max(before.changed_us)
+                }
+                None => first_border(early_us),
+            };
             if before.is_none_or(|before| before.node != node) {
-                let since_us = before.map_or(0, |before| before.us + 1);
-                let early_us = since_us.max(us.saturating_sub(EARLY_US));
-                let us = at_border(history, seats.shown[row], Span::new(early_us, record.at_us));
-                let latest = changes
-                    .iter()
-                    .rfind(|earlier: &&Change| (earlier.client, earlier.row) == (client, row));
-                let us = latest.map_or(us, |latest| us.max(latest.us));
-                changes.push(Change { us, ..change });
+                changes.push(Change {
+                    us: changed_us,
+                    client,
+                    row,
+                    node,
+                });
             }
+            latest.insert(
+                (client, row),
+                Latest {
+                    issued_us,
+                    node,
+                    changed_us,
+                },
+            );
             if changes.len() > MOST_CHANGES {
                 return Self::default();
             }
@@ -97,15 +129,12 @@ impl Flows {
     }
 }
 
-/// The first start or end of an outage of this shard in a span, or else the start of the span.
-fn at_border(history: &History<'_>, shard: NodeNumber, span: Span) -> u64 {
+/// The starts and the ends of the outages of a shard.
+fn borders(history: &History<'_>, shard: NodeNumber) -> BTreeSet<u64> {
     let own = history
         .outages
         .iter()
         .filter(|outage| outage.shard == shard);
-    let borders = own.flat_map(|outage| [outage.span.from_us, outage.span.to_us]);
-    borders
-        .filter(|us| span.contains(*us))
-        .min()
-        .unwrap_or(span.from_us)
+    own.flat_map(|outage| [outage.span.from_us, outage.span.to_us])
+        .collect()
 }

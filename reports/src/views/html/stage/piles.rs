@@ -165,8 +165,8 @@ impl Pile {
             (Topic::Writes, self.kept, "without a copy"),
             (Topic::Doomed, doomed, "will be lost"),
         ] {
-            let words = format!("{} {words}", counted(count, "write"));
-            let note = (count > 0).then(|| Note::gauge(words, count as usize, count as usize));
+            let words = || format!("{} {words}", counted(count, "write"));
+            let note = (count > 0).then(|| Note::gauge(words(), count as usize, count as usize));
             notes.set(node, topic, note);
         }
     }

@@ -90,21 +90,15 @@ impl<'a> Progress<'a> {
             .iter()
             .filter(|(_, now)| now.view.peer(peer).failed)
             .count();
-        let mut masters = doubting.iter().filter(|(node, _)| is_voter(model, *node));
-        let suspicion = match masters.next() {
-            Some((_, first)) if failed == 0 => {
-                let (count, needed) = (1 + masters.count(), quorum(first.view.voters().into()));
-                let words = format!(
-                    "PFAIL from {}, {needed} needed",
-                    counted(count as u64, "master")
-                );
-                Some(Note::gauge(words, count, needed))
-            }
-            Some(_) | None => None,
+        let suspicion = match failed {
+            0 => reports(model, doubting.iter().map(|(node, _)| *node)),
+            _ => None,
         };
-        let is_unnoticed = suspicion.is_none() && failed == 0;
-        let wait = self.wait(peer, model.now_us());
-        notes.set(peer, Topic::Wait, wait.filter(|_| is_unnoticed));
+        let wait = match (&suspicion, failed) {
+            (None, 0) => self.wait(peer, model.now_us()),
+            _ => None,
+        };
+        notes.set(peer, Topic::Wait, wait);
         notes.set(peer, Topic::Suspected, suspicion);
         notes.set(
             peer,
@@ -220,6 +214,18 @@ impl<'a> Progress<'a> {
             words.filter(|words| !words.is_empty()).map(Note::plain),
         );
     }
+}
+
+/// How many of these nodes count for a FAIL mark, if any does.
+fn reports(model: &ClusterModel<'_>, doubting: impl Iterator<Item = NodeNumber>) -> Option<Note> {
+    let mut masters = doubting.filter(|node| is_voter(model, *node));
+    let first = model.node(masters.next()?)?;
+    let (count, needed) = (1 + masters.count(), quorum(first.view.voters().into()));
+    let words = format!(
+        "PFAIL from {}, {needed} needed",
+        counted(count as u64, "master")
+    );
+    Some(Note::gauge(words, count, needed))
 }
 
 /// A master that was replaced still takes itself for one, but its reports do not count.
