@@ -138,7 +138,8 @@ impl Exercise {
         let mut keys: Table = drill.keys();
         keys.retain(|key, _| !STORY_KEYS.contains(&key));
         keys.insert("duration".into(), format!("{duration_ms}ms").into());
-        let mut text = keys.to_string();
+        let mut text =
+            format!("# Game {number} of the lab. To repeat its run, add --seed {number}.\n{keys}");
         text.extend(kind.trap.map(|trap| step(fault_ms - 1000, trap)));
         text += &step(fault_ms, kind.fault);
         text.extend(

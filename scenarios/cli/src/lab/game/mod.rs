@@ -76,15 +76,16 @@ struct Outside {
 }
 
 impl Game {
-    /// A later action would make the drill longer.
     pub(super) const fn end_ms(&self) -> u32 {
-        self.exercise.duration_ms - EFFECT_MS
+        self.exercise.duration_ms
     }
 
     pub(super) fn time_for_action(&self) -> Result<u32, String> {
-        Some(self.now_ms)
-            .filter(|now_ms| *now_ms < self.end_ms())
-            .ok_or_else(|| "the time is over. Press Finish".to_owned())
+        // A later action would make the drill longer.
+        if self.now_ms + EFFECT_MS >= self.end_ms() {
+            return Err("the time for actions is over. Press Finish".to_owned());
+        }
+        Ok(self.now_ms)
     }
 
     /// The drill as it was played.
