@@ -111,7 +111,9 @@ pub mod internal {
     pub use crate::drill::text_file::{
         NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
     };
-    pub use crate::drill::{even_slots, keys, named_files, record, selector_words, tables};
+    pub use crate::drill::{
+        even_slots, keys, named_files, record, selector_words, slowest_failover_us, tables,
+    };
     pub use crate::experiments::trials::Watch;
     pub use crate::experiments::tuning::{Tuner, TuningOptions};
     pub use crate::import::facts::logged::Logged;

@@ -65,9 +65,9 @@ use tree::Value;
 pub(crate) use tree::non_empty_range;
 pub(crate) use validate::ENDLESS_RECORDING_US;
 pub(crate) use validate::conditions::{Condition, Trouble};
-pub use validate::even_slots;
 pub(crate) use validate::next_start::{Difference, NextStart};
 pub(crate) use validate::programs::spec as program_spec;
+pub use validate::{even_slots, slowest_failover_us};
 
 /// A valid drill.
 #[derive(Clone, Debug)]

@@ -1,7 +1,8 @@
 //! The three stories that a first visitor can play with one click. Each is a drill on the present cluster.
 
 use redrill::Drill;
-use redrill::sim::scenario::{Cluster, NodeSpec};
+use redrill::internal::slowest_failover_us;
+use redrill::sim::scenario::{Cluster, NodeSpec, Scenario};
 use redrill_node::key_slot;
 use serde::{Deserialize, Serialize};
 
@@ -16,9 +17,6 @@ const FAULT_AT_MS: u32 = 2000;
 
 /// The write that is lost comes so long after the cut.
 const WRITE_AFTER_MS: u32 = 500;
-
-/// A fault lasts for two node-timeouts and this time, so that its failover is over.
-const BEYOND_TIMEOUTS_MS: u32 = 4000;
 
 const AFTER_FAULT_MS: u32 = 14_000;
 
@@ -47,10 +45,7 @@ impl Tour {
         let scenario = drill.scenario();
         let cluster = &scenario.cluster;
         let master = victim(cluster).ok_or("this story needs a master that has a replica")?;
-        let timeout_ms = u32::try_from(scenario.config.cluster_node_timeout_ms).unwrap_or(u32::MAX);
-        let lasts_ms = timeout_ms
-            .saturating_mul(2)
-            .saturating_add(BEYOND_TIMEOUTS_MS);
+        let lasts_ms = slowest_failover_ms(scenario);
         let fault = |fault, target: String| Edit::Fault {
             fault,
             targets: vec![target],
@@ -75,6 +70,11 @@ impl Tour {
             .iter()
             .try_fold(keys.to_string(), |text, edit| edit.apply(&text, cluster))
     }
+}
+
+pub(super) fn slowest_failover_ms(scenario: &Scenario) -> u32 {
+    let us = slowest_failover_us(scenario.config.node_timeout_us());
+    u32::try_from(us / 1000).unwrap_or(u32::MAX)
 }
 
 fn victim(cluster: &Cluster) -> Option<&NodeSpec> {

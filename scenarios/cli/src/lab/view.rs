@@ -15,7 +15,7 @@ use super::document::Rejection;
 use super::edit::Persistence;
 use super::runs::SEEDS;
 use super::state::{State, Variant};
-use super::tours::{STORY_KEYS, Tour};
+use super::tours::{STORY_KEYS, Tour, slowest_failover_ms};
 
 /// The points of the seeds have one row for each of these.
 const PLOTTED: [Measure; 2] = [Measure::CoverageGap, Measure::LostAckedWrites];
@@ -173,6 +173,7 @@ fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value
         "id": variant.id,
         "difference": other.map(|other| differences::words(&variant.keys, &other.keys)),
         "nodeTimeout": scenario.config.cluster_node_timeout_ms,
+        "slowestFailoverMs": slowest_failover_ms(scenario),
         "hasAllSeeds": variant.missing_seed().is_none(),
         "cannotRun": variant.failure.is_some(),
         "assumesTimeout": variant.drill.lacks_fact(NODE_TIMEOUT),

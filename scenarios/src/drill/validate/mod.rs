@@ -525,7 +525,8 @@ fn may_fail_over(step: &Step, node_timeout_us: u64) -> bool {
 }
 
 /// From a failure until clients can write again, if everything takes as long as it can.
-fn slowest_failover_us(node_timeout_us: u64) -> u64 {
+#[must_use]
+pub const fn slowest_failover_us(node_timeout_us: u64) -> u64 {
     2 * node_timeout_us + 5 * SECOND_US
 }
 

@@ -7,7 +7,7 @@ use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::lab::tours::{STORY_KEYS, has_replica};
+use crate::lab::tours::{STORY_KEYS, has_replica, slowest_failover_ms};
 
 /// In its steps, `MASTER` and `REPLICAS` are one shard, and `MOST` is a majority of the masters. `OTHERS` lacks only `MASTER`.
 struct Kind {
@@ -22,6 +22,9 @@ struct Kind {
     /// What many operators would do: its title and its step. Only a run says whether it is right.
     reflex: [&'static str; 2],
 }
+
+/// The other answers act so long after an ordinary failover would be over.
+const REACTION_MS: u32 = 5000;
 
 const HOST_IS_GONE: &str = "crash = MASTER\nhow = 'power-off'\nreturns = 'never'";
 
@@ -134,7 +137,7 @@ impl Exercise {
             .ok_or("a game needs a node-timeout of at most two minutes")?;
         let fault_ms = 5000 + draw("time", index) % 100 * 100;
         let duration_ms = 75_000 + 6 * timeout_ms;
-        let reacts_ms = fault_ms + 2 * timeout_ms + 10_000;
+        let reacts_ms = fault_ms + slowest_failover_ms(scenario) + REACTION_MS;
         let mut keys: Table = drill.keys();
         keys.retain(|key, _| !STORY_KEYS.contains(&key));
         keys.insert("duration".into(), format!("{duration_ms}ms").into());

@@ -12,6 +12,9 @@ const ACTION_KEYS = { k: "kill", s: "stall", c: "cut", h: "heal" };
 /** The lengths that a fault can have, besides one that follows the node-timeout. */
 const LENGTHS_MS = [2000, 5000, 20_000, 60_000];
 
+/** Time to look at the new master. */
+const AFTER_FAILOVER_MS = 5000;
+
 /** The form proposes to move so many. */
 const SLOTS_MOVED = 100;
 
@@ -46,11 +49,11 @@ export function mountActions(bench) {
 
 /**
  * By default, a fault outlasts a failover.
- * @param {number} timeoutMs
+ * @param {number} failoverMs
  */
-export function offerLengths(timeoutMs) {
+export function offerLengths(failoverMs) {
   const lasts = find("lasts", HTMLSelectElement);
-  const usualMs = Math.max(Math.ceil(timeoutMs / 500) * 1000 + 10_000, 20_000);
+  const usualMs = Math.max(Math.ceil(failoverMs / 1000) * 1000 + AFTER_FAILOVER_MS, 20_000);
   if (lasts.dataset.usual === String(usualMs)) return;
   lasts.dataset.usual = String(usualMs);
   const all = [...new Set([...LENGTHS_MS, usualMs])].sort((one, other) => one - other);

@@ -137,7 +137,7 @@ class LabPage {
     }
     showSeeds(drill, this.#setup);
     this.#test.show(drill);
-    offerLengths(drill.current.nodeTimeout);
+    offerLengths(drill.current.slowestFailoverMs);
     this.#showTop(drill);
     showHtml("remedies", drill.remedies ?? "");
     const searching = `Searching: ${drill.searchStage ?? "running the seeds"}…`;

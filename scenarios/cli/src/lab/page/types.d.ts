@@ -77,6 +77,7 @@ interface Variant {
   /** Its keys that the other variant does not have. */
   difference: string | null;
   nodeTimeout: number;
+  slowestFailoverMs: number;
   hasAllSeeds: boolean;
   cannotRun: boolean;
   assumesTimeout: boolean;
