@@ -48,6 +48,15 @@ inLab("each story plays by itself to its end, and takes the place of the last on
   assert.equal(await lab.ask("m1", "GET order:2"), "(nil)");
 });
 
+inLab("a replica has a button that makes it the master, and a master has none", {}, async (lab) => {
+  await lab.node("m1").click();
+  assert.equal(await lab.button("Fail over").count(), 0);
+  await lab.node("r2").click();
+  await lab.press("Fail over");
+  await lab.goTo(8);
+  assert.match(await lab.ask("r2", "ROLE"), /^master/);
+});
+
 inLab("no story is offered for a file whose limits it would drop", { drill: 'duration = "5s"\nexpect.failovers = "max == 0"' }, async (lab) => {
   assert.equal(await lab.button("Kill a master").count(), 0);
 });

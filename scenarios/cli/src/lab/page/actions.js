@@ -2,6 +2,7 @@
 
 import { boxAround, find, place } from "run/dom.js";
 import { contains } from "run/layout.js";
+import { showTab } from "./tabs.js";
 
 /** The time moves on by this after a step, so that the picture shows its effect. */
 export const AFTER_STEP_US = 100_000;
@@ -36,6 +37,7 @@ export function mountActions(bench) {
   find("add-replica", HTMLButtonElement).addEventListener("click", () => {
     act(bench, [{ kind: "add-replica", master: selectors(bench)[0], atMs: bench.atMs() }]);
   });
+  find("fail-over", HTMLButtonElement).addEventListener("click", () => failOver(bench));
   find("its-host", HTMLButtonElement).addEventListener("click", () => bench.view.picture.select({ nodes: onItsHost(bench), clients: [] }));
   find("move-slots", HTMLButtonElement).addEventListener("click", () => moveSlots(bench));
   find("lasts", HTMLSelectElement).addEventListener("change", () => showActions(bench));
@@ -79,6 +81,7 @@ export function showActions(bench) {
   const isMaster = masters(bench).some(({ node }) => node === bench.view.picture.observer());
   for (const id of ["kill", "stall", "start"]) find(id, HTMLElement).hidden = !selected.nodes.length;
   for (const id of ["add-replica", "move-slots"]) find(id, HTMLElement).hidden = !isMaster;
+  find("fail-over", HTMLElement).hidden = !running(bench).some(({ node, master }) => master !== null && node === bench.view.picture.observer());
   find("its-host", HTMLElement).hidden = onItsHost(bench).length < 2;
   find("heal", HTMLElement).hidden = !healing(bench).length;
   find("stall", HTMLButtonElement).disabled = lastsMs() === null;
@@ -132,10 +135,28 @@ function healing({ view: { data, picture, player }, canResize }) {
  * Those that run, as they see themselves.
  * @param {Bench} bench
  */
-function masters({ view: { picture: { moments, moment } } }) {
+function running({ view: { picture: { moments, moment } } }) {
   if (!moments || !moment) return [];
   const all = moments.nodes.map((name, node) => ({ name, node, ...moment.belief(node, node) }));
-  return all.filter(({ node, master }) => master === null && moment.states[node].process === "running");
+  return all.filter(({ node }) => moment.states[node].process === "running");
+}
+
+/** @param {Bench} bench */
+function masters(bench) {
+  return running(bench).filter(({ master }) => master === null);
+}
+
+/**
+ * The console shows the reply, also a refusal.
+ * @param {Bench} bench
+ */
+function failOver(bench) {
+  showTab("tab-console");
+  find("asked", HTMLSelectElement).value = selectors(bench)[0];
+  find("line", HTMLInputElement).value = "CLUSTER FAILOVER";
+  find("prompt", HTMLFormElement).requestSubmit();
+  find("line", HTMLInputElement).focus();
+  bench.view.picture.select({ nodes: [], clients: [] });
 }
 
 /** @param {Bench} bench */
