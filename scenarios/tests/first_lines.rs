@@ -298,6 +298,16 @@ fn the_only_master_beside_a_spare_node_needs_no_operator() {
 }
 
 #[test]
+fn by_default_a_drill_lasts_until_a_master_that_loads_its_data_is_replaced() {
+    for step in ["restart = 'm1'", "crash = 'm1', restart-after = '2s'"] {
+        let drill = format!(
+            "data.size = '16GB'\nconfig = {{ appendonly = 'yes', cluster-node-timeout = 30000 }}\nstep = [{{ at = '5s', {step} }}]"
+        );
+        assert_says(&drill, true, &["r1 took over"]);
+    }
+}
+
+#[test]
 fn a_node_that_was_reset_belongs_to_no_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER RESET"; on = "r1""#];
     let parts = [

@@ -493,7 +493,10 @@ fn duration(
         None => {
             let all = steps.iter().map(|spanned| &spanned.step);
             let steps_with_failover = all
-                .filter(|step| may_fail_over(step, node_timeout_us))
+                .filter(|step| {
+                    may_fail_over(step, node_timeout_us)
+                        || drill.data.is_some() && stops_or_starts(step)
+                })
                 .map(start_us);
             let waiting_us = |step: &Step| {
                 let waits = step.action.is_waiting() || step.action.is_about_pods();
@@ -522,6 +525,11 @@ fn may_fail_over(step: &Step, node_timeout_us: u64) -> bool {
         );
     let lasts_us = end_us(step) - start_us(step);
     takes_away && (lasts_us == 0 || lasts_us > node_timeout_us)
+}
+
+/// A node with data may then load them for longer than the node-timeout.
+fn stops_or_starts(step: &Step) -> bool {
+    matches!(step.action.effect(), Effect::Ends(_) | Effect::Starts(_))
 }
 
 /// From a failure until clients can write again, if everything takes as long as it can.
