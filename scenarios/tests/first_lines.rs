@@ -308,6 +308,12 @@ fn by_default_a_drill_lasts_until_a_master_that_loads_its_data_is_replaced() {
 }
 
 #[test]
+fn all_masters_without_a_replica_are_named_in_one_sentence() {
+    let steps = [r#"at = "5s"; crash = "replicas"; returns = "never""#];
+    assert_says(&drill(&steps), true, &["m1, m2 and m3 have no replica, so"]);
+}
+
+#[test]
 fn a_node_that_was_reset_belongs_to_no_cluster() {
     let steps = [r#"at = "5s"; run = "CLUSTER RESET"; on = "r1""#];
     let parts = [

@@ -10,11 +10,11 @@ use redrill_sim::dead_ends::{
 };
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
-use redrill_sim::words::list;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{Announcements, Elections, History, MasterLink};
 use crate::results::advice::Advice;
+use crate::results::words::list;
 use crate::text::counted;
 
 /// The state in which a drill left the cluster.
@@ -151,9 +151,25 @@ impl Shards<'_> {
             .state
             .running()
             .filter(|(_, node)| !node.slots.is_empty());
-        let mut found: Vec<Problem> = masters
-            .filter_map(|(master, node)| self.without_replica(master, node))
-            .collect();
+        let unprotected = masters.filter(|(_, node)| self.has_lost_its_copy(node));
+        let (alone, others): (Vec<_>, Vec<_>) =
+            unprotected.partition(|(_, node)| self.replicas_of(node).next().is_none());
+        let names: Vec<_> = alone.iter().map(|(master, _)| self.name(*master)).collect();
+        let mut found = match &names[..] {
+            [] => Vec::new(),
+            [name] => vec![Problem::new(format!(
+                "{name} has no replica, so nothing can take over if it fails"
+            ))],
+            names => vec![Problem::new(format!(
+                "{} have no replica, so nothing can take over if one of them fails",
+                list(names)
+            ))],
+        };
+        found.extend(
+            others
+                .into_iter()
+                .filter_map(|(master, node)| self.without_sync(master, node)),
+        );
         found.extend(self.strangers());
         found.extend(self.moved_replicas());
         found
@@ -167,25 +183,24 @@ impl Shards<'_> {
     }
 
     /// A master whose data are nowhere else, although its slots had a replica at the start.
-    fn without_replica(&self, master: NodeNumber, node: &NodeState) -> Option<Problem> {
-        let slot = node.slots.first()?.first;
-        let owns =
-            |ranges: &[SlotRange]| ranges.iter().any(|it| (it.first..=it.last).contains(&slot));
-        let owner = self.header.nodes.iter().position(|it| owns(&it.slots))? as NodeNumber;
-        let had_replica = self
-            .header
-            .nodes
+    fn has_lost_its_copy(&self, master: &NodeState) -> bool {
+        let Some(first) = master.slots.first() else {
+            return false;
+        };
+        let nodes = &self.header.nodes;
+        let owner = nodes
             .iter()
-            .any(|it| it.replica_of == Some(owner));
-        if !had_replica || self.replicas_of(node).any(|(_, replica)| replica.in_sync) {
-            return None;
-        }
+            .position(|node| node.slots.iter().any(|range| range.contains(first.first)));
+        let had_replica = owner.is_some_and(|owner| {
+            nodes
+                .iter()
+                .any(|node| node.replica_of == Some(owner as NodeNumber))
+        });
+        had_replica && !self.replicas_of(master).any(|(_, replica)| replica.in_sync)
+    }
+
+    fn without_sync(&self, master: NodeNumber, node: &NodeState) -> Option<Problem> {
         let name = self.name(master);
-        if self.replicas_of(node).next().is_none() {
-            return Some(Problem::new(format!(
-                "{name} has no replica, so nothing can take over if it fails"
-            )));
-        }
         // A refused replica is a dead end, which has its own sentence.
         let (replica, _) = self.replicas_of(node).find(|(_, it)| !it.is_refused)?;
         let copies = self.log.unfinished_copies(replica);
