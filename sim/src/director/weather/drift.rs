@@ -8,7 +8,7 @@ use super::draw::hosts;
 use super::extra::effect;
 use super::{Source, WeatherAction};
 use crate::director::fault::Effect;
-use crate::judge::succession::quorum;
+use crate::judge::cluster_state::{Quorum, State};
 use crate::machine::rng::{Purpose, Streams};
 use crate::scenario::{Cluster, Scenario, Selector};
 
@@ -52,6 +52,8 @@ impl Drift {
         let hazards = &self.hazards;
         let mut stream = Streams::new(seed).stream(Purpose::ExtraFault, 2);
         let mut later = scenario.clone();
+        let at_start = State::at_start(scenario);
+        let mut state = at_start.clone();
         let per_year: f64 = hazards.iter().map(|hazard| hazard.per_year).sum();
         let faults = (per_year * stream.unit() + stream.unit()) as usize;
         for _ in 0..faults.min(FAULTS_PER_PLACE * hazards.len()) {
@@ -60,21 +62,20 @@ impl Drift {
                 left -= hazard.per_year;
                 left <= 0.0
             })?;
-            for replicas in hazard.successors(&later) {
-                promote(
-                    &mut later.cluster,
-                    replicas[stream.below(replicas.len() as u64) as usize],
-                );
+            for replicas in hazard.successors(&state) {
+                let heir = replicas[stream.below(replicas.len() as u64) as usize];
+                promote(&mut later.cluster, heir);
+                state.promote(heir);
             }
         }
-        let threatened = |scenario| {
+        let threatened = |state| {
             let mut masters = vec![0; self.sources];
             for hazard in hazards {
-                masters[hazard.source] += hazard.successors(scenario).len();
+                masters[hazard.source] += hazard.successors(state).len();
             }
             masters
         };
-        (threatened(&later) != threatened(scenario)).then_some(later)
+        (threatened(&state) != threatened(&at_start)).then_some(later)
     }
 }
 
@@ -132,31 +133,22 @@ impl Hazard {
     }
 
     /// For each master that a quorum would miss, the replicas that could win an election, if there are any.
-    fn successors(&self, scenario: &Scenario) -> Vec<Vec<usize>> {
-        let cluster = &scenario.cluster;
-        let needed = quorum(cluster.masters().count());
-        let voting_sides = if self.stops { 1..2 } else { 0..2 };
-        let has_quorum = |side: &usize| {
-            self.sides[*side]
-                .iter()
-                .filter(|node| !cluster.nodes[**node].slots.is_empty())
-                .count()
-                >= needed
+    fn successors(&self, healthy: &State) -> Vec<Vec<usize>> {
+        let [first, second] = &self.sides;
+        let votes = |side: &[usize]| Quorum::among(healthy.owners(), |owner| side.contains(&owner));
+        let (lost, voting) = if !self.stops && votes(first).is_met() {
+            (second, first)
+        } else {
+            (first, second)
         };
-        let Some(majority) = voting_sides.into_iter().find(has_quorum) else {
-            return Vec::new();
-        };
-        let lost = &self.sides[1 - majority];
-        let each = lost.iter().map(|master| -> Vec<usize> {
-            let replicas = (0..cluster.nodes.len())
-                .filter(|node| cluster.nodes[*node].replica_of == Some(*master));
-            replicas
-                .filter(|node| {
-                    !lost.contains(node) && !scenario.config_of(*node).cluster_replica_no_failover
-                })
-                .collect()
-        });
-        each.filter(|replicas| !replicas.is_empty()).collect()
+        let mut state = healthy.without(lost.iter().copied());
+        // A master on neither side reaches both, and so reports nobody.
+        let quorum = votes(voting);
+        for node in voting {
+            state.members[*node].seen.quorum = Some(quorum);
+        }
+        let each = state.lost_owners().map(|master| state.takeover(master));
+        each.filter_map(|heirs| heirs.ok()?.ok()).collect()
     }
 }
 

@@ -165,7 +165,7 @@ impl State {
             && self.replicas_of(master).any(is_heir)
     }
 
-    fn promote(&mut self, heir: usize) {
+    pub(crate) fn promote(&mut self, heir: usize) {
         let role @ Role::ReplicaOf(old) = self.members[heir].role else {
             return;
         };
