@@ -39,6 +39,7 @@ mod steps;
 mod stories;
 mod supervisors;
 mod sweep_advice;
+mod takeovers;
 mod weather_rates;
 
 /// Results wrap their sentences.
