@@ -272,6 +272,8 @@ impl RealCluster {
     pub fn with_paste(mut self, name: &str, text: &str) -> Self {
         let file = File::new(name, text);
         file.add_replies(&mut self);
+        // Only an incident has a place for what was left out.
+        file.add_looks(&mut self);
         self.sources.extend(excerpt(&file));
         self
     }
