@@ -25,9 +25,11 @@ export class Picture {
   #search = new NodeSearch((nodes) => {
     this.select({ nodes, clients: [] });
     if (nodes.length !== 1) return undefined;
-    const [name, role] = this.layout?.cards[nodes[0]].title.split("; ") ?? [];
-    return `${name} at ${this.#nodes[nodes[0]].address}, ${role}`;
+    const { name, address } = this.#nodes[nodes[0]];
+    return `${name} at ${address}, ${this.#roles[nodes[0]]}`;
   });
+  /** @type {string[]} */
+  #roles = [];
   #us = 0;
   /** What is drawn. */
   #version = "";
@@ -156,6 +158,7 @@ export class Picture {
     });
     this.#showWaits();
     drawFlows(observer === null ? moment.flows : [], layout);
+    this.#roles = cards.map(({ role }) => role);
     drawLinks(moment, cards, layout.cards);
     drawWalls(moment.split, layout);
     this.#hooks.onPicture?.();
