@@ -18,6 +18,7 @@ mod hunt;
 mod import;
 mod incident;
 mod init;
+mod internal_error;
 mod interrupt;
 mod kubernetes;
 mod lab;
@@ -142,6 +143,7 @@ fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]
 
 /// Runs the command line and returns the exit code.
 fn main() -> Exit {
+    internal_error::end_at_any_panic();
     redrill_allocator::keep_memory_between_runs();
     let matches = secrets::parse(|| help::by_task(Cli::command()));
     let format = matches.as_ref().ok().and_then(format_of);

@@ -40,12 +40,13 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let _lock = folder.and_then(files::lock_folder);
     let written = Mutex::new(Ok(()));
     let story = OnceLock::new();
-    let outcome = redrill::replay(&trace, &command, &|run| {
+    let outcome = saved::replay(&arguments.log, &trace, &command, &|run| {
         story.get_or_init(|| run.story_of_key(arguments.story.as_ref()?));
         if let (Some(folder), Ok(mut written)) = (folder, written.lock()) {
             *written = files::write_run(run, folder);
         }
-    });
+    })
+    .or_exit(Exit::InvalidDrill)?;
     let summary = &outcome.summary;
     let mut exit = Exit::of(summary.outcome);
     let written = written.into_inner().unwrap_or(Ok(()));

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use flate2::bufread::MultiGzDecoder;
 use redrill::internal::{check_size, decode_text, read_text_file};
 use redrill::sim::limits::RESULT_MB;
+use redrill::sim::panics;
 use redrill::sim::trace::Trace;
 use redrill::sim::trace_io::{self, TraceError};
+use redrill::{FinishedRun, Outcome};
 
 /// A small gzip file can unpack to more than fits into memory.
 const MOST_UNPACKED_MB: u64 = 1000;
@@ -38,6 +40,24 @@ pub(crate) fn find(path: &Path, names: &[&str]) -> Result<PathBuf, String> {
 pub(crate) fn text(path: &Path) -> Result<String, String> {
     read_text_file(path, RESULT_MB)
         .map_err(|error| format!("cannot read {}: {error}", path.display()))
+}
+
+/// [`redrill::replay`]. A file can break assumptions that hold for any run.
+///
+/// # Errors
+/// A message that names the file.
+pub(crate) fn replay(
+    path: &Path,
+    trace: &Trace,
+    command: &str,
+    each: &(dyn Fn(&FinishedRun<'_>) + Sync),
+) -> Result<Outcome, String> {
+    panics::catch(|| redrill::replay(trace, command, each)).map_err(|why| {
+        format!(
+            "{}: its records contradict each other, so there is no verdict. If the file is as redrill wrote it, please report this bug: {why}",
+            path.display()
+        )
+    })
 }
 
 /// Reads an event log, or the one in the folder of a run. It may be in gzip.

@@ -144,7 +144,8 @@ fn report_of_log(path: &Path) -> Result<String, Exit> {
         path.display().to_string(),
     ]);
     let report = OnceLock::new();
-    let _ = redrill::replay(&trace, &command, &|run| _ = report.set(run.report()));
+    let _ = saved::replay(path, &trace, &command, &|run| _ = report.set(run.report()))
+        .or_exit(Exit::InvalidDrill)?;
     report.into_inner().flatten().ok_or_else(|| {
         Exit::NothingRan.because(format!(
             "the cluster of this log did not form. `{command}` says why"
