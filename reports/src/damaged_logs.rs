@@ -3,7 +3,7 @@
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::Index;
-use redrill_sim::checkers::Findings;
+use redrill_sim::checkers::{Findings, check};
 use redrill_sim::trace::{Event, Trace};
 
 use crate::drawing::model::Model;
@@ -116,5 +116,11 @@ proptest! {
     fn damaged_logs_can_be_drawn(damages in vec(damage(), 1..12), split in any::<bool>()) {
         let trace = if split { partition_and_stall() } else { kill_master() };
         draw(&damaged(facts(trace), &damages));
+    }
+
+    #[test]
+    fn damaged_logs_break_no_assumption_of_the_checkers_and_measures(damages in vec(damage(), 1..12), split in any::<bool>()) {
+        let trace = damaged(facts(if split { partition_and_stall() } else { kill_master() }), &damages);
+        let _ = Measures::of(&trace, &check(&trace));
     }
 }

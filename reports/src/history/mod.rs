@@ -89,6 +89,16 @@ impl<'t> History<'t> {
         history.mark_replaced_claims(&findings.ledger);
         history.failing_writes = history.find_failing_writes();
         history.outages = history.find_outages();
+        assert!(
+            history
+                .failovers
+                .is_sorted_by_key(|failover| failover.promotion.at_us)
+        );
+        assert!(
+            history
+                .outages
+                .is_sorted_by_key(|outage| outage.span.from_us)
+        );
         history
     }
 

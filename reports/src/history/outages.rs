@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{FailoverKind, SlotRange};
+use redrill_node::{FailoverKind, SLOT_COUNT, SlotRange};
 use redrill_sim::checkers::slot_map::add_range;
 use redrill_sim::succession::{CRON_US, LONGEST_REJOIN_US};
 use redrill_sim::trace::NodeNumber;
@@ -94,6 +94,11 @@ impl History<'_> {
     pub(super) fn find_outages(&self) -> Vec<Outage> {
         let under_load = Span::new(self.times.formed_us, self.times.load_end_us());
         let is_serving = |interval: &Interval| interval.state == State::Serving;
+        let covered: usize = self.slots.ranges().map(SlotRange::count).sum();
+        assert_eq!(
+            covered, SLOT_COUNT,
+            "the ranges of the history do not cover all slots"
+        );
         let mut outages = BTreeMap::new();
         for range in self.slots.ranges() {
             let mut intervals = self.intervals(range);
@@ -123,6 +128,18 @@ impl History<'_> {
     fn outage(&self, intervals: &[Interval], span: Span, next: Option<NodeNumber>) -> Outage {
         let measured = span.until(self.times.horizon_us(span.from_us));
         let stretches = stretches(intervals, measured);
+        let explained_us: u64 = stretches.iter().map(|stretch| stretch.total_us).sum();
+        assert_eq!(
+            explained_us,
+            measured.length_us(),
+            "the causes of an outage do not add up to its length"
+        );
+        assert!(
+            stretches
+                .iter()
+                .all(|stretch| stretch.state != State::Serving),
+            "an outage has a time with service"
+        );
         let main = main_stretch(&stretches);
         let absences = self.nodes.absences_during(main.node, measured).iter();
         let absence = absences
@@ -250,7 +267,7 @@ impl History<'_> {
         let mut failovers = outage.failovers.iter().map(|index| &self.failovers[*index]);
         let in_time = failovers.rfind(|failover| failover.promotion.at_us <= outage.span.to_us);
         let failover = in_time.or(self.last_failover(outage));
-        let since_us = failover.map_or(0, |failover| failover.promotion.at_us);
+        let since_us = failover.map_or(outage.span.from_us, |failover| failover.promotion.at_us);
         // After a takeover in a minority, the new master waits for a node-timeout by design. That is part of its failover.
         let is_takeover =
             in_time.is_some_and(|failover| failover.promotion.how == FailoverKind::Takeover);

@@ -157,7 +157,15 @@ impl Slots {
             replaced: None,
         };
         for range in without(&after, &before) {
-            self.claims_to(range).for_each(|claims| claims.push(claim));
+            for claims in self.claims_to(range) {
+                assert!(
+                    claims
+                        .iter()
+                        .all(|old| old.node != node || old.span.has_ended()),
+                    "node {node} claims {range:?} twice"
+                );
+                claims.push(claim);
+            }
         }
     }
 
@@ -225,9 +233,22 @@ impl History<'_> {
         borders.sort_unstable();
         borders.dedup();
         let spans = borders.windows(2).map(|pair| Span::new(pair[0], pair[1]));
-        spans
+        let intervals: Vec<Interval> = spans
             .filter_map(|span| self.interval(claims, span))
-            .collect()
+            .collect();
+        assert!(
+            intervals
+                .windows(2)
+                .all(|pair| pair[0].span.to_us == pair[1].span.from_us),
+            "the intervals of {range:?} have a gap"
+        );
+        assert!(
+            intervals
+                .last()
+                .is_none_or(|last| last.span.to_us == self.times.ended_us),
+            "the intervals of {range:?} do not end with the log"
+        );
+        intervals
     }
 
     /// Of several nodes that claim the slots, one that serves counts, or else the newest.

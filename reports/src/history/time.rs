@@ -89,6 +89,10 @@ impl<T: Copy + PartialEq> Changes<T> {
 
     pub(crate) fn set(&mut self, at_us: u64, value: T) {
         if self.at(at_us) != value {
+            assert!(
+                self.0[self.0.len() - 1].0 <= at_us,
+                "a change at {at_us} µs comes after a later one"
+            );
             self.0.push((at_us, value));
         }
     }

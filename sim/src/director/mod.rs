@@ -389,6 +389,11 @@ impl Director<'_> {
     }
 
     fn enter(&mut self, now_us: u64, phase: Phase, until_us: u64) {
+        assert!(
+            phase > self.phase,
+            "{phase:?} cannot follow {:?}",
+            self.phase
+        );
         self.phase = phase;
         self.phase_until_us = until_us;
         self.healthy_since_us = None;
@@ -475,6 +480,10 @@ impl Director<'_> {
     }
 
     fn run_step(&mut self, now_us: u64, index: u16, world: &mut dyn World) {
+        assert!(
+            self.phase < Phase::Audit,
+            "step {index} would change what the audit reads"
+        );
         self.observe_roles(world);
         let step = &self.steps[&index];
         let (fault, lasts_us, is_task) =
@@ -534,6 +543,11 @@ impl Director<'_> {
         for source in Vec::from_iter(self.active.keys().copied()) {
             self.stage(now_us, source, world).end();
         }
+        assert!(
+            self.paused_by.is_empty(),
+            "a process stays paused after the drill"
+        );
+        assert!(self.load_factors.is_empty(), "a load stays after the drill");
         self.stopped_by.clear();
         self.supervision.uncordon_all();
         for node in 0..self.hosts.nodes {

@@ -6,6 +6,7 @@
 //! write gap is what clients of the failed master's slots observed.
 
 mod aftermath;
+mod assumptions;
 mod availability;
 mod bus;
 mod definitions;
@@ -303,6 +304,7 @@ impl Measures {
             measures.mark_incomplete(measure, why);
         }
         measures.later_mut().upper_bounds = upper_bounds::of(history, &measures);
+        measures.assert_consistent();
         measures
     }
 }

@@ -296,13 +296,13 @@ fn programs_for(
         (AnyMeasure::LostAckedWrites, false),
         (AnyMeasure::ReadUnavailability, true),
     ];
-    let part = part_of(trace, subject).unwrap_or_default();
+    let part = part_of(trace, subject);
     let users = trace.records.iter().filter_map(|record| {
         let Event::Operation(operation) = &record.event else {
             return None;
         };
         let fits =
-            part.includes(&record.event) && !unfit.contains(&(measure, operation.write.is_some()));
+            part?.includes(&record.event) && !unfit.contains(&(measure, operation.write.is_some()));
         fits.then_some(usize::from(operation.client))
     });
     let users: BTreeSet<usize> = users.collect();

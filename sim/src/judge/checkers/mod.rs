@@ -324,6 +324,18 @@ pub fn check(trace: &Trace) -> Findings {
     }
     sort_by_key(&mut findings.violations, |violation| violation.at_us);
     sort_by_key(&mut findings.unknowns, |unknown| unknown.at_us);
+    let of_violations = findings
+        .violations
+        .iter()
+        .map(|violation| &violation.evidence);
+    let of_losses = findings.ledger.lost.iter().map(|write| &write.evidence);
+    assert!(
+        of_violations
+            .chain(of_losses)
+            .flatten()
+            .all(|index| *index < trace.records.len()),
+        "a finding has evidence that is not in the log"
+    );
     findings
 }
 

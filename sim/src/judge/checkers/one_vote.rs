@@ -56,8 +56,10 @@ impl Checker for OneVote {
         let Event::Node { node, fact } = &record.event else {
             return;
         };
-        if let Fact::VoteGranted { to, epoch, .. } = fact {
-            let start_number = cluster.node(*node).map_or(0, |node| node.starts);
+        if let Fact::VoteGranted { to, epoch, .. } = fact
+            && let Some(voter) = cluster.node(*node)
+        {
+            let start_number = voter.starts;
             let votes = self.votes.entry((*node, *epoch)).or_default();
             let (is_binding, counted, is_reported) = (false, false, false);
             votes.push(Vote {

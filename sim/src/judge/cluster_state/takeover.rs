@@ -88,7 +88,15 @@ impl State {
     /// The replicas of which one replaces this master.
     pub fn takeover(&self, master: usize) -> Known<Result<Vec<usize>, Obstacle>> {
         let obstacle = first_reason([self.lack_of_votes(master), self.lack_of_heirs(master)])?;
-        Ok(obstacle.map_or_else(|| Ok(self.candidates(master)), Err))
+        if let Some(obstacle) = obstacle {
+            return Ok(Err(obstacle));
+        }
+        let candidates = self.candidates(master);
+        assert!(
+            !candidates.is_empty(),
+            "node {master} has neither an heir nor an obstacle"
+        );
+        Ok(Ok(candidates))
     }
 
     /// The half of [`Self::takeover`] that also stops `CLUSTER FAILOVER FORCE`.
@@ -167,8 +175,13 @@ impl State {
 
     pub(crate) fn promote(&mut self, heir: usize) {
         let role @ Role::ReplicaOf(old) = self.members[heir].role else {
-            return;
+            unreachable!("node {heir} is promoted, but is no replica");
         };
+        assert_eq!(
+            self.members[old].role,
+            Role::Owner,
+            "node {heir} replaces a node without slots"
+        );
         for member in self.members.iter_mut().filter(|member| member.role == role) {
             member.role = Role::ReplicaOf(heir);
         }

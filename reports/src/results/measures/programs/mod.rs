@@ -301,9 +301,9 @@ impl Program<'_> {
             );
             if attempt.has_failed() && !fate.is_cut_short {
                 let from_us = *since_us.get_or_insert(fate.sent_us);
-                let lasted_us = attempt.ended_us.unwrap_or(0).saturating_sub(from_us);
+                let until_us = attempt.ended_us.unwrap_or(fate.sent_us);
                 result.failed += 1;
-                result.failing_ms = result.failing_ms.max(ms(lasted_us));
+                result.failing_ms = result.failing_ms.max(ms(until_us.saturating_sub(from_us)));
             } else if attempt.purpose == Purpose::Work && attempt.end == End::Succeeded {
                 result.succeeded += 1;
                 since_us = None;

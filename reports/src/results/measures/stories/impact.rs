@@ -173,11 +173,11 @@ impl Group<'_> {
     fn reads(&self, span: Span) -> Option<Reads> {
         let outage = self.first.outage;
         let reads = self.history.clients.replies(false, &outage.slots, span);
-        match (reads.served, reads.failed) {
+        match (reads.served, reads.failing) {
             (0, _) => None,
-            (_, 0) => Some(Reads::Worked),
-            _ => {
-                let failing_us = reads.failing.map_or(0, Span::length_us);
+            (_, None) => Some(Reads::Worked),
+            (_, Some(failing)) => {
+                let failing_us = failing.length_us();
                 let gap_us = self
                     .read_gap_us()
                     .filter(|us| failing_us <= us + NOTABLE_US);

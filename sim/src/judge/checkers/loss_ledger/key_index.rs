@@ -61,7 +61,7 @@ impl KeyIndex {
     ) -> impl Iterator<Item = (u64, impl DoubleEndedIterator<Item = usize>)> {
         let groups = self.0.chunk_by(|one, other| one >> 64 == other >> 64);
         groups.map(|group| {
-            let key = group.first().map_or(0, |word| (word >> 64) as u64);
+            let key = (group[0] >> 64) as u64;
             (key, group.iter().map(|word| *word as u64 as usize))
         })
     }

@@ -109,6 +109,11 @@ impl LedgerBuilder {
         sort_by_key(&mut lost, |lost| {
             (lost.acknowledged_us, lost.evidence.first().copied())
         });
+        assert!(
+            lost.windows(2)
+                .all(|pair| pair[0].evidence[0] != pair[1].evidence[0]),
+            "a write is lost twice"
+        );
         flag(cluster, &lost, findings);
         findings.ledger.lost = lost;
     }
@@ -126,6 +131,7 @@ impl LedgerBuilder {
         let kind_of = |write: &Write| kind_of_key(header, write);
         let mut unread = Vec::new();
         let mut writes = Vec::new();
+        let mut kept = 0;
         for (key, indexes) in KeyIndex::by_key(&self.writes, |write| write.key).groups() {
             while audits.next_if(|(audited, _)| *audited < key).is_some() {}
             // If a key was read several times, the last time counts.
@@ -153,9 +159,15 @@ impl LedgerBuilder {
                             .or(first.map(|write| write.index)),
                     );
                 }
-                search.judge(writes, kind, answered, findings);
+                kept += search.judge(writes, kind, answered, findings);
             }
         }
+        let ledger = &findings.ledger;
+        assert_eq!(
+            kept + ledger.lost.len() + ledger.unchecked,
+            ledger.acknowledged,
+            "each acknowledged write is kept, lost or unchecked"
+        );
         unread
     }
 }
@@ -206,10 +218,7 @@ fn flag(cluster: &ClusterModel<'_>, lost: &[LostWrite], findings: &mut Findings)
         let count = writes.len();
         let noun = if count == 1 { "write" } else { "writes" };
         let words = format!("{count} {noun} acknowledged by {by} and lost: {why}");
-        let at_us = writes.first().map_or(0, |write| write.acknowledged_us);
-        let evidence = writes
-            .first()
-            .map_or(&[][..], |write| write.evidence.as_slice());
+        let (at_us, evidence) = (writes[0].acknowledged_us, &writes[0].evidence);
         if cause == LossCause::Unexplained {
             let nodes: Vec<NodeNumber> = node.into_iter().collect();
             findings.violation(Check::LossCause, at_us, &nodes, evidence, words);

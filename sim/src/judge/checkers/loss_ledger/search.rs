@@ -69,26 +69,28 @@ impl<'b, 't> Search<'b, 't> {
         }
     }
 
-    /// Enters the writes to one key into the ledger. There is at least one.
+    /// Enters the writes to one key into the ledger. There is at least one. Returns how many were kept.
     pub(super) fn judge(
         &mut self,
         writes: &[Write],
         kind: KeyKind,
         audit: Option<Audit>,
         findings: &mut Findings,
-    ) {
+    ) -> usize {
         let key = self.key(writes, kind, audit);
         let read = match kind {
             KeyKind::Lasting => self.final_read(&key, findings),
             KeyKind::Volatile | KeyKind::OfProgram => FinalRead::Meaningless,
         };
+        let mut kept = 0;
         for write in writes.iter().filter(|write| write.acknowledged) {
             match self.fate(&key, read, write) {
-                Fate::Kept => {}
+                Fate::Kept => kept += 1,
                 Fate::Lost => findings.ledger.lost.push(self.lost(&key, write)),
                 Fate::Unknown => findings.ledger.unchecked += 1,
             }
         }
+        kept
     }
 
     fn key<'k>(&mut self, writes: &'k [Write], mut kind: KeyKind, audit: Option<Audit>) -> Key<'k>
@@ -292,7 +294,7 @@ impl<'b, 't> Search<'b, 't> {
             since_us: 0,
         });
         let node: Vec<NodeNumber> = audit.node.into_iter().collect();
-        let slot = writes.first().map_or(0, |write| write.slot);
+        let slot = writes[0].slot;
         let words = format!(
             "the audit found a value in slot {slot} on {} that no client wrote",
             self.cluster.names(&node)
