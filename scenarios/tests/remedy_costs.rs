@@ -1,6 +1,6 @@
 //! The first remedy of a drill loses no more writes than it says, also with lengths and seeds that its search has not tried.
 //!
-//! `REMEDY_SEEDS=0..300` chooses the drills. A range of one prints its answer.
+//! `REMEDY_SEEDS=0..300` chooses the drills. A single seed prints its answer.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,13 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use redrill::Drill;
 use redrill::reports::remedies::{Harm, Remedy};
+use redrill_testing::Generated;
+
+const REMEDIES: Generated<'_> = Generated {
+    part: "remedies",
+    prefix: "REMEDY",
+    test: "--test main remedy_costs",
+};
 
 /// The search tries a third, and three times as long.
 const FACTORS: [f64; 2] = [0.6, 2.0];
@@ -115,13 +122,15 @@ fn judge(seed: u64, prints: bool) -> Verdict {
 
 #[test]
 fn a_remedy_loses_no_more_writes_than_it_says_with_other_lengths_of_the_fault() {
-    let range = std::env::var("REMEDY_SEEDS").unwrap_or_else(|_| "0..1".to_owned());
-    let (first, end) = range.split_once("..").expect("a range is FIRST..END");
-    let seeds = first.parse::<u64>().unwrap()..end.parse().unwrap();
-    let mut by_verdict = BTreeMap::<Verdict, Vec<u64>>::new();
-    for seed in seeds.clone() {
-        let verdict = judge(seed, seeds.end - seeds.start == 1);
+    let seeds = REMEDIES.seeds([0]);
+    let (mut by_verdict, mut results) = (BTreeMap::<Verdict, Vec<u64>>::new(), Vec::new());
+    for &seed in &seeds {
+        let verdict = judge(seed, seeds.len() == 1);
         by_verdict.entry(verdict).or_default().push(seed);
+        results.push((
+            seed,
+            (verdict == Verdict::LosesMore).then(|| format!("{verdict:?}")),
+        ));
     }
     for (verdict, seeds) in &by_verdict {
         println!(
@@ -130,12 +139,7 @@ fn a_remedy_loses_no_more_writes_than_it_says_with_other_lengths_of_the_fault() 
             &seeds[..seeds.len().min(30)]
         );
     }
-    if let Some(seeds) = by_verdict.get(&Verdict::LosesMore) {
-        let (seed, next) = (seeds[0], seeds[0] + 1);
-        panic!(
-            "Repeat it: REMEDY_SEEDS={seed}..{next} cargo t --test main remedy_costs -- --nocapture"
-        );
-    }
+    REMEDIES.assert_only_listed_fail(results);
     assert!(
         by_verdict.contains_key(&Verdict::AsItSays),
         "no drill had a remedy"

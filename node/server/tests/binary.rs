@@ -8,7 +8,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::ports::free_port;
+use redrill_testing::free_port;
 
 /// A server process that is killed at the end of the test.
 struct Server(Child);

@@ -14,9 +14,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::ports::free_port;
-
 use redrill_node::formats::aof::AofReader;
+use redrill_testing::free_port;
 
 /// Number of clients that write at the same time.
 const WRITERS: usize = 8;

@@ -10,5 +10,4 @@
 
 mod binary;
 mod kill;
-mod ports;
 mod shell;

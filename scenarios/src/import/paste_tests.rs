@@ -3,24 +3,11 @@
 use std::collections::BTreeSet;
 
 use redrill_node::{NodeFlags, SavedNode};
-use xxhash_rust::xxh3::xxh3_64;
+use redrill_testing::Dice;
 
 use crate::import::RealCluster;
 use crate::import::facts::former_masters;
 use crate::import::read::list_doubts::Doubt;
-
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, limit: usize) -> usize {
-        self.0 = xxh3_64(&self.0.to_le_bytes());
-        self.0 as usize % limit
-    }
-
-    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())]
-    }
-}
 
 #[derive(Clone, Default)]
 struct Node {
@@ -198,7 +185,7 @@ impl Cluster {
 fn for_drawn_clusters(test: impl Fn(&Cluster, &mut Dice)) {
     let count = std::env::var("PASTES").map_or(60, |count| count.parse().unwrap());
     for seed in 0..count {
-        let mut dice = Dice(seed);
+        let mut dice = Dice::new(seed);
         test(&Cluster::draw(&mut dice), &mut dice);
     }
 }
@@ -237,10 +224,10 @@ fn cut(line: &str, columns: usize, mark: &str) -> String {
 #[test]
 fn unusual_spaces_change_nothing() {
     for_drawn_clusters(|cluster, dice| {
-        let text = cluster.print(dice.one_of(&FORMATS), dice);
+        let text = cluster.print(dice.pick(&FORMATS), dice);
         let text = text.replace(
             ' ',
-            dice.one_of(&[" ", "\u{a0}", "\u{202f}", " \u{a0}", "\t"]),
+            dice.pick(&[" ", "\u{a0}", "\u{202f}", " \u{a0}", "\t"]),
         );
         assert_eq!(reads_as(&text, cluster).doubts, []);
     });
@@ -259,13 +246,13 @@ fn a_list_may_be_in_one_line() {
 #[test]
 fn of_two_lists_the_newer_one_counts() {
     for_drawn_clusters(|before, dice| {
-        let format = dice.one_of(&FORMATS);
+        let format = dice.pick(&FORMATS);
         let after = before.after_failover();
         let mut lists = [before.print(format, dice), after.print(format, dice)];
         if format == Format::Nodes && dice.below(2) == 0 {
             lists.reverse();
         }
-        let text = lists.join(dice.one_of(&["", "\n", "and then:\n"]));
+        let text = lists.join(dice.pick(&["", "\n", "and then:\n"]));
         assert_eq!(reads_as(&text, &after).doubts, [Doubt::SeveralLists(2)]);
     });
 }
@@ -283,9 +270,9 @@ fn lists_of_two_clusters_are_refused() {
 #[test]
 fn shortened_ids_are_read_or_refused_and_never_reach_the_drill() {
     for_drawn_clusters(|cluster, dice| {
-        let format = dice.one_of(&FORMATS);
+        let format = dice.pick(&FORMATS);
         let mut text = cluster.print(format, dice);
-        let mark = dice.one_of(&["", "...", "…"]);
+        let mark = dice.pick(&["", "...", "…"]);
         for node in &cluster.0 {
             while text.contains(&node.id) {
                 text = text.replacen(
@@ -306,10 +293,10 @@ fn shortened_ids_are_read_or_refused_and_never_reach_the_drill() {
 #[test]
 fn a_narrow_screen_never_gives_wrong_slots_silently() {
     for_drawn_clusters(|cluster, dice| {
-        let text = cluster.print(dice.one_of(&FORMATS), dice);
+        let text = cluster.print(dice.pick(&FORMATS), dice);
         let widest = text.lines().map(str::len).max().unwrap();
         let columns = widest - dice.below(widest / 3);
-        let mark = dice.one_of(&["", "", "$", ">", "..."]);
+        let mark = dice.pick(&["", "", "$", ">", "..."]);
         let text: String = text.lines().map(|line| cut(line, columns, mark)).collect();
         is_right_or_named(&text, cluster);
     });
@@ -318,12 +305,12 @@ fn a_narrow_screen_never_gives_wrong_slots_silently() {
 #[test]
 fn a_line_that_is_cut_at_any_place_is_named() {
     for_drawn_clusters(|cluster, dice| {
-        let text = cluster.print(dice.one_of(&[Format::Nodes, Format::Check]), dice);
+        let text = cluster.print(dice.pick(&[Format::Nodes, Format::Check]), dice);
         let lines: Vec<&str> = text.lines().collect();
-        let line = dice.one_of(&lines);
+        let line = dice.pick(&lines);
         // The slots are at the end.
         for columns in [1 + dice.below(line.len()), line.len() - dice.below(14)] {
-            let rest = cut(line, columns, dice.one_of(&["", "", "$", "..."]));
+            let rest = cut(line, columns, dice.pick(&["", "", "$", "..."]));
             is_right_or_named(&text.replacen(&format!("{line}\n"), &rest, 1), cluster);
         }
     });
@@ -334,7 +321,7 @@ fn a_former_master_is_assumed_in_the_shard_that_it_had() {
     for_drawn_clusters(|before, dice| {
         let after = before.after_failover();
         let read = reads_as(
-            &after.print(dice.one_of(&[Format::Nodes, Format::Shards]), dice),
+            &after.print(dice.pick(&[Format::Nodes, Format::Shards]), dice),
             &after,
         );
         let former = &former_masters::find(&read)[0];
@@ -348,7 +335,7 @@ fn a_former_master_is_assumed_in_the_shard_that_it_had() {
 
 #[test]
 fn a_part_of_a_cluster_gets_no_repair() {
-    let cluster = Cluster::draw(&mut Dice(0));
+    let cluster = Cluster::draw(&mut Dice::new(0));
     for text in [
         cluster.line(0, true),
         cluster.line(0, false) + &cluster.line(1, false),

@@ -7,7 +7,7 @@
 //! | variable | effect |
 //! | --- | --- |
 //! | `AUDIT_SEEDS=0..5000` | counts the contradictions of these drills by kind |
-//! | `AUDIT_SEEDS=7..8` | prints this drill and its result, and shrinks it if it fails |
+//! | `AUDIT_SEEDS=7` | prints this drill and its result, and shrinks it if it fails |
 //! | `AUDIT_SERVER=PATH` | the real server; with `AUDIT_SEEDS`, it replaces the built-in nodes |
 //! | `AUDIT_SAVE=FOLDER` | with a range of seeds, writes each drill that has a contradiction into this folder |
 //! | `AUDIT_DRILLS=NAME,NAME` | runs only these files of `rare`, and prints their contradictions |
@@ -46,8 +46,6 @@ mod explanations;
 mod failovers;
 mod formats;
 mod log;
-#[path = "../repairs/open_failures.rs"]
-mod open_failures;
 mod outages;
 mod relations;
 mod result;
@@ -68,7 +66,6 @@ use std::collections::BTreeMap;
 use std::env;
 use std::fs::File;
 use std::io::Write;
-use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 
@@ -76,10 +73,16 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::{Config, RngSeed, TestError, TestRunner};
 use rayon::prelude::*;
+use redrill_testing::{Generated, OpenFailures};
 
 use case::Case;
-use open_failures::OpenFailures;
 use run::{Contradictions, Run};
+
+const AUDIT: Generated<'_> = Generated {
+    part: "audit",
+    prefix: "AUDIT",
+    test: "--test audit results_agree",
+};
 
 const BUILT_IN_DRILLS: usize = 50;
 const REAL_DRILLS: usize = 2;
@@ -87,7 +90,7 @@ const REAL_DRILLS: usize = 2;
 /// Drills that once had a contradiction. We keep their text, because a seed changes with the generator.
 #[test]
 fn rare_drills_agree_with_their_event_logs() {
-    let open = OpenFailures::parse(include_str!("open-failures.toml"));
+    let open = OpenFailures::of(AUDIT.part);
     let folder = Path::new("tests/audit/rare");
     let only = env::var("AUDIT_DRILLS").ok();
     let mut surprises: Vec<String> = open
@@ -120,21 +123,18 @@ fn rare_drills_agree_with_their_event_logs() {
 
 #[test]
 fn results_agree_with_their_event_logs() {
-    let Ok(seeds) = env::var("AUDIT_SEEDS") else {
+    let Some(seeds) = AUDIT.chosen_seeds() else {
         default_seeds()
             .take(BUILT_IN_DRILLS)
             .for_each(|seed| assert_consistent(seed, None));
         return;
     };
-    let (first, end) = seeds.split_once("..").expect("AUDIT_SEEDS is FIRST..END");
-    let seeds: Range<u64> = first.parse().unwrap()..end.parse().unwrap();
-    assert!(!seeds.is_empty(), "AUDIT_SEEDS has no seed");
     let server = env::var("AUDIT_SERVER").ok();
-    if seeds.end - seeds.start == 1 {
-        let case = draw(seeds.start, server.as_deref()).current();
+    if let [seed] = seeds[..] {
+        let case = draw(seed, server.as_deref()).current();
         println!("{case}");
         println!("{:#}", Run::new(&case).json);
-        assert_consistent(seeds.start, server.as_deref());
+        assert_consistent(seed, server.as_deref());
     } else {
         count_by_kind(seeds, server.as_deref());
     }
@@ -215,13 +215,16 @@ fn assert_consistent(seed: u64, server: Option<&str>) {
 }
 
 fn command(seed: u64, server: Option<&str>) -> String {
-    let server = server.map_or_else(String::new, |path| format!("AUDIT_SERVER={path} "));
-    let seeds = seed..seed + 1;
-    format!("{server}AUDIT_SEEDS={seeds:?} cargo t --test audit results_agree -- --nocapture")
+    match server {
+        Some(path) if env::var_os("AUDIT_SERVER").is_none() => {
+            format!("AUDIT_SERVER={path} {}", AUDIT.command(seed))
+        }
+        Some(_) | None => AUDIT.command(seed),
+    }
 }
 
-fn count_by_kind(seeds: Range<u64>, server: Option<&str>) {
-    let total = seeds.end - seeds.start;
+fn count_by_kind(seeds: Vec<u64>, server: Option<&str>) {
+    let total = seeds.len();
     let failed: BTreeMap<u64, Contradictions> = seeds
         .into_par_iter()
         .map(|seed| (seed, audit(&draw(seed, server).current())))

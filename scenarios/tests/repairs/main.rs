@@ -8,7 +8,7 @@
 //! | --- | --- |
 //! | `REPAIR_SEEDS=0..1000` | counts the verdicts of these random drills by kind |
 //! | `REPAIR_STATES=all`, or `0..100` | the same for the states of one shard. `REPAIR_EVERY=7` takes each seventh |
-//! | a range of one, such as `7..8` | prints its drill, the evidence, the answers and what the shell did |
+//! | a single number | prints its drill, the evidence, the answers and what the shell did |
 //! | `REPAIR_DRILL=NAME` | the same for this file of `drills` |
 //! | `REPAIR_SAVE=FOLDER` | writes each case that is not repaired well into this folder, in the form of `drills` |
 //! | `REPAIR_SERVER=PATH` | the real server; it replaces the built-in nodes |
@@ -29,7 +29,6 @@ mod evidence;
 mod files;
 mod hands;
 mod keys;
-mod open_failures;
 mod operator;
 mod referee;
 mod saved;
@@ -44,15 +43,19 @@ use std::env;
 use std::path::Path;
 
 use redrill::sim::in_parallel;
+use redrill_testing::{Generated, OpenFailures, parse_seeds};
 
 use case::Case;
-use open_failures::OpenFailures;
 use referee::{Saves, Verdict};
 
 /// Of the clusters that a simple way repairs. In the samples, redrill must repair all.
 const LEAST_REPAIRED: f64 = 0.95;
 
-const OPEN_FAILURES: &str = include_str!("open-failures.toml");
+const REPAIRS: Generated<'_> = Generated {
+    part: "repairs",
+    prefix: "REPAIR",
+    test: "--test repairs random_drill",
+};
 
 /// A case, before it is drawn or read.
 struct Named {
@@ -73,7 +76,7 @@ struct Suite {
 
 #[test]
 fn the_repair_of_a_random_drill_keeps_as_many_writes_as_the_best_simple_way() {
-    let wanted = wanted("REPAIR_SEEDS", None);
+    let wanted = REPAIRS.chosen_seeds();
     let is_sample = wanted.is_none();
     let seeds = wanted.unwrap_or_else(|| (0..6).collect());
     let suite = Suite {
@@ -81,21 +84,21 @@ fn the_repair_of_a_random_drill_keeps_as_many_writes_as_the_best_simple_way() {
         cases: numbered("seed", "REPAIR_SEEDS", &seeds),
         is_sample,
     };
-    suite.judge(|index, server| Case::drawn(seeds[index] as u64, server));
+    suite.judge(|index, server| Case::drawn(seeds[index], server));
 }
 
 #[test]
 fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_way() {
     let states = states::all();
-    let wanted = wanted("REPAIR_STATES", Some(states.len()));
+    let wanted = chosen_states(states.len() as u64);
     let is_sample = wanted.is_none();
-    let numbers = wanted.unwrap_or_else(|| (0..states.len()).step_by(307).collect());
+    let numbers = wanted.unwrap_or_else(|| (0..states.len() as u64).step_by(307).collect());
     let suite = Suite {
         test: "each_state",
         cases: numbered("state", "REPAIR_STATES", &numbers),
         is_sample,
     };
-    suite.judge(|index, server| states[numbers[index]].case(server));
+    suite.judge(|index, server| states[numbers[index] as usize].case(server));
 }
 
 #[test]
@@ -117,33 +120,28 @@ fn the_repair_of_each_saved_drill_keeps_as_many_writes_as_the_best_simple_way() 
 #[test]
 fn each_open_failure_is_a_file_or_a_state() {
     let saved = saved::names();
-    for name in OpenFailures::parse(OPEN_FAILURES).names() {
+    for name in OpenFailures::of(REPAIRS.part).names() {
         let is_known = name.starts_with("state-") || saved.iter().any(|file| file == name);
         assert!(is_known, "{name} is not in {}", saved::FOLDER);
     }
 }
 
-fn numbered(kind: &str, variable: &str, numbers: &[usize]) -> Vec<Named> {
-    let named = |number: &usize| Named {
+fn numbered(kind: &str, variable: &str, numbers: &[u64]) -> Vec<Named> {
+    let named = |number: &u64| Named {
         name: format!("{kind}-{number}"),
-        selection: format!("{variable}={number}..{}", number + 1),
+        selection: format!("{variable}={number}"),
     };
     numbers.iter().map(named).collect()
 }
 
-/// `None` if the variable is not set. `count` is the number of all cases, if there is one.
-fn wanted(variable: &str, count: Option<usize>) -> Option<Vec<usize>> {
-    let text = env::var(variable).ok()?;
-    let range = match count.filter(|_| text == "all") {
-        Some(count) => 0..count,
-        None => {
-            let (first, end) = text.split_once("..").expect("a range is FIRST..END");
-            first.parse().unwrap()..end.parse().unwrap()
-        }
+/// `None` if the variable is not set. `count` is the number of all states.
+fn chosen_states(count: u64) -> Option<Vec<u64>> {
+    let numbers = match env::var("REPAIR_STATES").ok()?.as_str() {
+        "all" => (0..count).collect(),
+        text => parse_seeds(text).expect("REPAIR_STATES is all, or numbers as for seeds"),
     };
-    assert!(!range.is_empty(), "{variable} has no case");
     let every = env::var("REPAIR_EVERY").map_or(1, |text| text.parse().unwrap());
-    Some(range.step_by(every).collect())
+    Some(numbers.into_iter().step_by(every).collect())
 }
 
 impl Suite {
@@ -168,7 +166,7 @@ impl Suite {
             println!("{count:5} repairs with saves: {kind:?}");
         }
         let needs_all = self.is_sample || repaired_share(&by_verdict) < LEAST_REPAIRED;
-        let open = OpenFailures::parse(OPEN_FAILURES);
+        let open = OpenFailures::of(REPAIRS.part);
         let server = server.map_or_else(String::new, |path| format!("REPAIR_SERVER={path} "));
         let mut surprises = String::new();
         for (Named { name, selection }, verdict) in self.cases.iter().zip(verdicts) {

@@ -1,11 +1,10 @@
 //! Draws a broken cluster: a drill of the hunt that stops at a random moment, and what goes wrong for good then.
 
-use proptest::prelude::Rng;
-use proptest::test_runner::{RngAlgorithm, TestRng};
 use redrill::RealServers;
 use redrill::hunt::{Hunt, Servers};
 use redrill::sim::scenario::Scenario;
 use redrill_node::Engine;
+use redrill_testing::Dice;
 use toml::{Table, Value};
 
 use crate::case::{Case, Circumstances, DURATION, scenario};
@@ -13,27 +12,6 @@ use crate::evidence::Evidence;
 
 /// Larger clusters break in the same ways, and their repairs take much longer to try.
 const MOST_NODES: usize = 12;
-
-struct Dice(TestRng);
-
-impl Dice {
-    fn new(seed: u64) -> Self {
-        let bytes = seed.to_le_bytes().repeat(4);
-        Self(TestRng::from_seed(RngAlgorithm::ChaCha, &bytes))
-    }
-
-    fn below(&mut self, end: usize) -> usize {
-        (self.0.next_u64() % end as u64) as usize
-    }
-
-    fn one_of<T: Clone>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())].clone()
-    }
-
-    fn one_in(&mut self, count: usize) -> bool {
-        self.below(count) == 0
-    }
-}
 
 impl Case {
     pub(crate) fn drawn(seed: u64, server: Option<&str>) -> Self {
@@ -53,14 +31,14 @@ impl Case {
         let timeout_ms = healthy.config.cluster_node_timeout_ms.unsigned_abs();
         let (mut steps, end_ms) = first_steps(&drill, &mut dice);
         let mut at_ms = end_ms;
-        for _ in 0..dice.one_of(&[0, 1, 1, 1, 2]) {
+        for _ in 0..dice.pick(&[0, 1, 1, 1, 2]) {
             let mut gap_ms = None;
             for part in trouble(&healthy, &mut dice) {
                 match part {
                     Part::Step(step) => {
                         at_ms += gap_ms
                             .take()
-                            .unwrap_or_else(|| dice.one_of(&[10, 200, 2 * timeout_ms]));
+                            .unwrap_or_else(|| dice.pick(&[10, 200, 2 * timeout_ms]));
                         steps.push(
                             format!("at = '{at_ms}ms'\noptional = true\n{step}")
                                 .parse()
@@ -87,7 +65,7 @@ impl Case {
         drill.insert("step".into(), steps.into());
         drill.insert("duration".into(), DURATION.into());
         let drill = drill.to_string();
-        let delay_ms = dice.one_of(&[timeout_ms, 3 * timeout_ms, 10 * timeout_ms, 80_000]);
+        let delay_ms = dice.pick(&[timeout_ms, 3 * timeout_ms, 10 * timeout_ms, 80_000]);
         let nodes = healthy.cluster.nodes.len();
         // After a power loss, or in a restart of its service, most nodes can start.
         let is_able = dice.one_in(3);
@@ -95,7 +73,7 @@ impl Case {
         let at = Circumstances {
             seed,
             looks_at_ms: at_ms + delay_ms / 2 + dice.below(delay_ms as usize) as u64,
-            evidence: dice.one_of(&[Evidence::OneList, Evidence::Lists, Evidence::Live]),
+            evidence: dice.pick(&[Evidence::OneList, Evidence::Lists, Evidence::Live]),
             config: (!dice.one_in(3)).then_some(config),
             witness: dice.below(nodes),
             can_start: (0..nodes).map(|_| is_able || dice.one_in(2)).collect(),
@@ -143,7 +121,7 @@ fn first_steps(drill: &Table, dice: &mut Dice) -> (Vec<Table>, u64) {
     let all: Vec<Table> = all.filter_map(Value::as_table).cloned().collect();
     let at_ms = |step: &Table| step.get("at")?.as_str()?.strip_suffix("ms")?.parse().ok();
     let times: Vec<u64> = all.iter().filter_map(at_ms).chain([1000]).collect();
-    let end_ms = dice.one_of(&times).max(1000);
+    let end_ms = dice.pick(&times).max(1000);
     let mut steps = all;
     steps.retain(|step| at_ms(step).is_none_or(|at_ms| at_ms <= end_ms));
     for step in &mut steps {
@@ -201,11 +179,11 @@ fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
     use Part::{Before, Gap, Set, Step};
     let nodes = &healthy.cluster.nodes;
     let masters: Vec<usize> = healthy.cluster.masters().collect();
-    let master = dice.one_of(&masters);
+    let master = dice.pick(&masters);
     let replicas = nodes.iter().filter(|node| node.replica_of == Some(master));
     let replicas: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
     let (all_replicas, master) = (replicas.join(","), &nodes[master].name);
-    let both = format!("{master},{}", nodes[dice.one_of(&masters)].name);
+    let both = format!("{master},{}", nodes[dice.pick(&masters)].name);
     let appends = Set {
         table: "config",
         key: "appendonly",
@@ -218,7 +196,7 @@ fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
         Gap { ms: 1000 },
         Step(run("CLIENT KILL TYPE replica", master)),
         Gap {
-            ms: dice.one_of(&[3000, 8000]),
+            ms: dice.pick(&[3000, 8000]),
         },
         Step(crash(&both)),
         Gap { ms: 10_000 },
@@ -242,24 +220,24 @@ fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
         },
         Step(format!("resync = '{all_replicas}'")),
         Gap {
-            ms: dice.one_of(&[8000, 12_000, 20_000]),
+            ms: dice.pick(&[8000, 12_000, 20_000]),
         },
         Step(crash(&both)),
     ];
     let mut power_loss = vec![
-        Step(run("SAVE", dice.one_of(&["masters", "replicas"]))),
+        Step(run("SAVE", dice.pick(&["masters", "replicas"]))),
         Gap { ms: 3000 },
-        Step(run("SAVE", dice.one_of(&["masters", "replicas"]))),
+        Step(run("SAVE", dice.pick(&["masters", "replicas"]))),
         Step(crash("all") + "\nhow = 'power-off'"),
     ];
-    let first = dice.one_of(&[None, None, Some(master.as_str()), Some(replicas[0])]);
+    let first = dice.pick(&[None, None, Some(master.as_str()), Some(replicas[0])]);
     power_loss.extend(first.map(|node| Step(format!("restart = '{node}'"))));
     let back_with_old_data = vec![
-        Step(run(dice.one_of(&["SAVE", "PING"]), master)),
+        Step(run(dice.pick(&["SAVE", "PING"]), master)),
         Gap { ms: 3000 },
         Step(run("SAVE", &all_replicas)),
         Gap { ms: 10 },
-        Step(format!("load = {{ factor = {} }}", dice.one_of(&[0, 0, 1]))),
+        Step(format!("load = {{ factor = {} }}", dice.pick(&[0, 0, 1]))),
         Step(crash(&all_replicas)),
         Step(restart(master, "")),
     ];
@@ -284,7 +262,7 @@ fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
         Gap { ms: 4000 },
         Step(crash(&both)),
     ];
-    dice.one_of(&[
+    dice.pick(&[
         frozen,
         loading,
         power_loss,
@@ -297,11 +275,11 @@ fn of_copies(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
 fn of_roles(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
     let nodes = &healthy.cluster.nodes;
     let masters: Vec<usize> = healthy.cluster.masters().collect();
-    let master = dice.one_of(&masters);
+    let master = dice.pick(&masters);
     let replicas = nodes.iter().filter(|node| node.replica_of == Some(master));
     let replicas: Vec<&str> = replicas.map(|node| node.name.as_str()).collect();
-    let replica = dice.one_of(&replicas);
-    let other = &nodes[dice.one_of(&masters)].name;
+    let replica = dice.pick(&replicas);
+    let other = &nodes[dice.pick(&masters)].name;
     let (range, master) = (nodes[master].slots[0], &nodes[master].name);
     let slots = format!("{} {}", range.first, range.last.min(range.first + 999));
     let bar = run(
@@ -313,7 +291,7 @@ fn of_roles(healthy: &Scenario, dice: &mut Dice) -> Vec<String> {
     let open =
         |word: &str, peer: &str| format!("CLUSTER SETSLOT {} {word} {{id:{peer}}}", range.first);
     let both = format!("{master},{other}");
-    dice.one_of(&[
+    dice.pick(&[
         vec![crash(&both)],
         vec![
             run("SAVE", replica),

@@ -15,6 +15,7 @@ use redrill::sim::WorldKind;
 use redrill::sim::fault::FAULTS;
 use redrill::sim::trace::Trace;
 use redrill::{Drill, SteeredCluster};
+use redrill_testing::Generated;
 
 const PODS: &str =
     "supervisor = { kind = 'statefulset', liveness = { check = 'ping', period = '1s' } }
@@ -254,12 +255,14 @@ fn check(case: &Case, world: WorldKind) -> Result<(), TestCaseError> {
     compare(&steered, &watched, "the run with looks")
 }
 
-fn check_all(world: WorldKind, seeds: Range<u64>) {
-    let given = std::env::var("SCRIPT_SEEDS").ok().map(|range| {
-        let (start, end) = range.split_once("..").unwrap();
-        start.parse().unwrap()..end.parse().unwrap()
-    });
-    for seed in given.unwrap_or(seeds) {
+fn check_all(world: WorldKind, sample: Range<u64>, [part, test]: [&str; 2]) {
+    let generated = Generated {
+        part,
+        prefix: "SCRIPT",
+        test,
+    };
+    let mut results = Vec::new();
+    for seed in generated.seeds(sample) {
         let mut runner = TestRunner::new(Config {
             cases: 1,
             rng_seed: RngSeed::Fixed(seed),
@@ -267,29 +270,41 @@ fn check_all(world: WorldKind, seeds: Range<u64>) {
             max_shrink_iters: 30,
             ..Config::default()
         });
-        if let Err(TestError::Fail(why, case)) = runner.run(&cases(), |case| check(&case, world)) {
-            panic!(
-                "{why}\n{case:#?}\nSCRIPT_SEEDS={seed}..{} cargo t --test main same_events",
-                seed + 1
-            );
+        let failure = runner.run(&cases(), |case| check(&case, world)).err();
+        if let Some(TestError::Fail(why, case)) = &failure {
+            println!("seed {seed}: {why}\n{case:#?}");
         }
+        results.push((seed, failure.map(|_| "the runs differ".to_owned())));
     }
+    generated.assert_only_listed_fail(results);
 }
 
 #[test]
 fn a_script_its_file_and_the_script_with_looks_have_the_same_events() {
-    check_all(WorldKind::Event, 0..60);
+    check_all(
+        WorldKind::Event,
+        0..60,
+        ["scripts", "--test main same_events::a_script_its_file"],
+    );
 }
 
 #[test]
 fn they_do_in_the_turmoil_world() {
-    check_all(WorldKind::Turmoil, 200..202);
+    check_all(
+        WorldKind::Turmoil,
+        200..202,
+        ["scripts-real", "--test main same_events::they_do"],
+    );
 }
 
 #[test]
 #[ignore = "slow: .ci/long runs it"]
 fn they_do_on_real_servers() {
-    check_all(WorldKind::Real, 300..330);
+    check_all(
+        WorldKind::Real,
+        300..330,
+        ["scripts-real", "--test main same_events::they_do"],
+    );
 }
 
 #[test]

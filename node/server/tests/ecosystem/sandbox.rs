@@ -4,13 +4,12 @@ use std::any::Any;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::Write;
-use std::net::TcpListener;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
+use redrill_testing::{FREE_PORTS, free_port};
 use tempfile::TempDir;
 
 use crate::tools::{Tool, Tools};
@@ -20,8 +19,6 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The first port that the guides and tests use.
 const FIRST_PORT: u16 = 7000;
-
-const PORTS: u16 = 10;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum ServerKind {
@@ -77,7 +74,7 @@ impl Sandbox {
         Self {
             tools,
             folder,
-            first_port: free_ports(),
+            first_port: free_port(),
             process_groups: Vec::new(),
             servers: Vec::new(),
             transcript: String::new(),
@@ -96,7 +93,7 @@ impl Sandbox {
     /// Translates a port from 7000 to 7009 to the real one.
     pub(crate) fn port(&self, port: u16) -> u16 {
         assert!(
-            (FIRST_PORT..FIRST_PORT + PORTS).contains(&port),
+            (FIRST_PORT..FIRST_PORT + FREE_PORTS).contains(&port),
             "port {port}"
         );
         self.first_port + port - FIRST_PORT
@@ -105,7 +102,7 @@ impl Sandbox {
     /// Translates the ports and the folder in a text.
     fn translate(&self, text: &str) -> String {
         let mut text = text.replace("/opt/redis-cluster", &self.folder().to_string_lossy());
-        for port in FIRST_PORT..FIRST_PORT + PORTS {
+        for port in FIRST_PORT..FIRST_PORT + FREE_PORTS {
             text = text.replace(&port.to_string(), &self.port(port).to_string());
         }
         text
@@ -301,7 +298,7 @@ impl Sandbox {
         let message = panic.downcast_ref::<String>().map(String::as_str);
         let message = message.or_else(|| panic.downcast_ref::<&str>().copied());
         let mut report = format!("{}\n\n{}", message.unwrap_or("panic"), self.transcript);
-        for port in FIRST_PORT..FIRST_PORT + PORTS {
+        for port in FIRST_PORT..FIRST_PORT + FREE_PORTS {
             let logs = ["log", "redis.log"]
                 .map(|name| self.folder().join(self.port(port).to_string()).join(name));
             for log in logs {
@@ -359,20 +356,5 @@ fn wait_for(child: &mut Child, step: &str) -> std::process::ExitStatus {
             panic!("did not end within {TIMEOUT:?}:\n{step}");
         }
         std::thread::sleep(Duration::from_millis(10));
-    }
-}
-
-/// Finds ten consecutive free ports whose bus ports are free too. Returns the first one.
-fn free_ports() -> u16 {
-    static NEXT: AtomicU16 = AtomicU16::new(0);
-    let offset = (std::process::id() % 500) as u16;
-    loop {
-        let tried = NEXT.fetch_add(1, Ordering::Relaxed);
-        assert!(tried < 900, "no ten consecutive ports are free");
-        let first = 11_000 + (offset + tried) % 900 * PORTS;
-        let free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-        if (first..first + PORTS).all(|port| free(port) && free(port + 10_000)) {
-            return first;
-        }
     }
 }

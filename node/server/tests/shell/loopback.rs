@@ -10,11 +10,11 @@ use redrill_node::{Config, Fact, Now, Reply, Seed};
 use redrill_server::{
     Control, Ended, FileDisk, Observer, ServeError, Server, TokioClock, TokioNetwork, serve,
 };
+use redrill_testing::free_port;
 use tokio::net::TcpStream;
 use tokio::task::{JoinHandle, LocalSet, spawn_local};
 use tokio::time::{sleep, timeout};
 
-use crate::ports::free_port;
 use crate::shell::support::{Client, within};
 
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);

@@ -1,9 +1,10 @@
 //! All that a seed decides.
 
+use redrill_testing::Dice;
+
 use crate::damage::{self, Damage};
 use crate::design::{Design, run, step};
 use crate::evidence::Evidence;
-use crate::support::dice::Dice;
 
 /// The keys from before the damage have this after their hash tag.
 pub(crate) const OLD: &str = "old";

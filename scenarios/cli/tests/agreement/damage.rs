@@ -1,7 +1,8 @@
 //! What goes wrong with the first shard before the operator looks.
 
+use redrill_testing::Dice;
+
 use crate::design::{Design, name, run, step};
-use crate::support::dice::Dice;
 
 /// By then, the cluster is built and has its keys.
 pub(crate) const BEGINS_MS: u64 = 25_000;

@@ -1,8 +1,8 @@
 //! Draws a healthy cluster: its nodes, its settings, and how it was built.
 
-use crate::support::dice::Dice;
-
 /// An address for documentation, without its last number. Only simulated nodes have it.
+use redrill_testing::Dice;
+
 pub(crate) const NETWORK: &str = "192.0.2.";
 pub(crate) const PORT: u16 = 6379;
 const FIRST_HOST: usize = 11;

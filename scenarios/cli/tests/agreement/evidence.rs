@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use redrill_testing::Dice;
+
 use crate::case::Case;
 use crate::cluster_check;
 use crate::design::address;
 use crate::replies::{NodeReplies, Replies};
-use crate::support::dice::Dice;
 
 pub(crate) const NODES: &str = "nodes.txt";
 pub(crate) const INFO: &str = "info.txt";

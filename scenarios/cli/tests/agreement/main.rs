@@ -7,7 +7,7 @@
 //! | variable | effect |
 //! | --- | --- |
 //! | `AGREEMENT_SEEDS=0..1000` | counts the right, unknown and wrong answers for these clusters |
-//! | `AGREEMENT_SEEDS=7..8` | prints this drill, the evidence, the answers and the truth, and keeps the files |
+//! | `AGREEMENT_SEEDS=7` | prints this drill, the evidence, the answers and the truth, and keeps the files |
 //! | `AGREEMENT_SERVER=PATH` | this real server gives the replies and the truth |
 //! | `REDRILL=PATH` | the command under test |
 
@@ -47,6 +47,7 @@ use std::env;
 use std::panic::catch_unwind;
 
 use redrill::sim::in_parallel;
+use redrill_testing::Generated;
 
 use case::Case;
 use marks::{Grade, Mark};
@@ -57,21 +58,25 @@ use truth::Truth;
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs several loopback addresses")]
 fn the_commands_agree_with_each_other_and_with_what_happens() {
-    let (seeds, examples) = match chosen_seeds() {
-        Some(seeds) => (seeds, &[][..]),
-        None => (
-            EXAMPLES.iter().map(|example| example.seed).collect(),
-            &EXAMPLES[..],
-        ),
+    let part = if env::var_os("AGREEMENT_SERVER").is_some() {
+        "agreement-real"
+    } else {
+        "agreement"
     };
-    assert!(!seeds.is_empty(), "AGREEMENT_SEEDS has no seed");
+    let generated = Generated {
+        part,
+        prefix: "AGREEMENT",
+        test: "--test agreement",
+    };
+    let examples = generated.chosen_seeds().map_or(&EXAMPLES[..], |_| &[]);
+    let seeds = generated.seeds(examples.iter().map(|example| example.seed));
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
     let is_alone = seeds.len() == 1;
     // A seed that panics does not keep the others from running.
     let judged = in_parallel(seeds.len(), jobs, |index| {
         catch_unwind(|| judge(seeds[index], is_alone)).ok()
     });
-    let (mut by_seed, mut failures) = (BTreeMap::new(), String::new());
+    let (mut by_seed, mut results) = (BTreeMap::new(), Vec::new());
     for (index, marks) in judged.unwrap().into_iter().enumerate() {
         let seed = seeds[index];
         let mistakes = mistakes(marks.as_deref(), examples.get(index));
@@ -81,16 +86,13 @@ fn the_commands_agree_with_each_other_and_with_what_happens() {
                 "{:?}, {:?}, {:?}, {:?}",
                 case.design.build, case.damage, case.moment, case.evidence
             );
-            failures += &format!(
-                "\n{head}\n  {}\n  {}",
-                mistakes.join("\n  "),
-                repeat_command(seed)
-            );
+            println!("seed {seed}: {head}\n  {}", mistakes.join("\n  "));
         }
+        results.push((seed, mistakes.into_iter().next()));
         by_seed.extend(marks.map(|marks| (seed, marks)));
     }
     println!("{}", marks::summary(&by_seed));
-    assert!(failures.is_empty(), "{failures}");
+    generated.assert_only_listed_fail(results);
 }
 
 fn judge(seed: u64, is_shown: bool) -> Vec<Mark> {
@@ -148,24 +150,4 @@ fn mistakes(marks: Option<&[Mark]>, example: Option<&Example>) -> Vec<String> {
         }
     }
     mistakes
-}
-
-fn chosen_seeds() -> Option<Vec<u64>> {
-    let range = env::var("AGREEMENT_SEEDS").ok()?;
-    let (first, end) = range
-        .split_once("..")
-        .expect("AGREEMENT_SEEDS is FIRST..END");
-    Some((first.parse().unwrap()..end.parse().unwrap()).collect())
-}
-
-fn repeat_command(seed: u64) -> String {
-    let assignment = |name| Some(format!("{name}='{}' ", env::var(name).ok()?));
-    let variables: String = ["REDRILL", "AGREEMENT_SERVER"]
-        .into_iter()
-        .filter_map(assignment)
-        .collect();
-    format!(
-        "{variables}AGREEMENT_SEEDS={seed}..{} cargo t --test agreement -- --nocapture",
-        seed + 1
-    )
 }

@@ -1,7 +1,8 @@
 //! Compares a rehearsal with the truth. Each row and each limit is one answer.
 
+use redrill_testing::Dice;
+
 use super::rehearsal::{Harm, JudgedLimit, Measure, Outcome, Rehearsal, Row};
-use crate::support::dice::Dice;
 
 const MEASURES: [Measure; 2] = [Measure::Outage, Measure::Loss];
 

@@ -4,10 +4,10 @@
 
 use std::collections::BTreeMap;
 
+use redrill_testing::Dice;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::pods::Pods;
-use crate::support::dice::Dice;
 
 pub(super) const SHARDS: usize = 3;
 pub(super) const PASSWORD: &str = "made-up-secret";

@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
+use redrill_testing::Dice;
+
 use super::cluster::{Cluster, DEFAULTS, Node};
 use super::pods::Pods;
 use super::start::Start;
-use crate::support::dice::Dice;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Question {

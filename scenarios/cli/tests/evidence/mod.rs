@@ -20,7 +20,8 @@ mod truth;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use crate::support::dice::Dice;
+use redrill_testing::{Dice, Generated};
+
 use crate::support::installed::needs;
 use cluster::Cluster;
 use collection::Collection;
@@ -29,11 +30,15 @@ use servers::Servers;
 
 #[test]
 fn drawn_evidence_gives_no_wrong_answer() {
-    for_each_seed("evidence::drawn", &[4, 28, 35, 39], |referee, case| {
-        let cluster = Cluster::draw(&mut case.dice);
-        let collection = Collection::draw(&mut case.dice, &cluster);
-        referee.judge(case, &cluster, &collection, &cluster)
-    });
+    for_each_seed(
+        ["evidence", "--test main evidence::drawn"],
+        &[4, 28, 35, 39],
+        |referee, case| {
+            let cluster = Cluster::draw(&mut case.dice);
+            let collection = Collection::draw(&mut case.dice, &cluster);
+            referee.judge(case, &cluster, &collection, &cluster)
+        },
+    );
 }
 
 #[test]
@@ -41,22 +46,35 @@ fn drawn_evidence_gives_no_wrong_answer() {
 fn real_servers_give_no_wrong_answer() {
     needs!(RedisServer, RedisCli);
     let program = std::env::var("EVIDENCE_SERVER").unwrap_or_else(|_| "redis-server".to_owned());
-    for_each_seed("evidence::real", &[0], |referee, case| {
-        let mut cluster = Cluster::draw_with(&mut case.dice, 6, None);
-        let servers = Servers::start(&program, &mut cluster, case.folder);
-        let mut collection = Collection::draw(&mut case.dice, &cluster);
-        if case.dice.one_in(2) {
-            collection = collection.live();
-        }
-        referee.judge(case, &cluster, &collection, &servers)
-    });
+    for_each_seed(
+        ["evidence-real", "--test main evidence::real"],
+        &[0],
+        |referee, case| {
+            let mut cluster = Cluster::draw_with(&mut case.dice, 6, None);
+            let servers = Servers::start(&program, &mut cluster, case.folder);
+            let mut collection = Collection::draw(&mut case.dice, &cluster);
+            if case.dice.one_in(2) {
+                collection = collection.live();
+            }
+            referee.judge(case, &cluster, &collection, &servers)
+        },
+    );
 }
 
 /// A seed that fails keeps its files, and does not keep the others from running.
-fn for_each_seed(test: &str, sample: &[u64], passes: impl Fn(&mut Referee, &mut Case<'_>) -> bool) {
+fn for_each_seed(
+    [part, test]: [&str; 2],
+    sample: &[u64],
+    passes: impl Fn(&mut Referee, &mut Case<'_>) -> bool,
+) {
     let mut referee = Referee::new();
-    let mut failed = Vec::new();
-    for seed in chosen_seeds().unwrap_or_else(|| sample.to_vec()) {
+    let generated = Generated {
+        part,
+        prefix: "EVIDENCE",
+        test,
+    };
+    let mut results = Vec::new();
+    for seed in generated.seeds(sample.iter().copied()) {
         let folder = tempfile::TempDir::with_prefix_in(
             format!("evidence-{seed}-"),
             env!("CARGO_TARGET_TMPDIR"),
@@ -68,30 +86,16 @@ fn for_each_seed(test: &str, sample: &[u64], passes: impl Fn(&mut Referee, &mut 
             folder: folder.path(),
         };
         let result = catch_unwind(AssertUnwindSafe(|| passes(&mut referee, &mut case)));
-        if !matches!(result, Ok(true)) {
+        let failure = match result {
+            Ok(true) => None,
+            Ok(false) => Some("a wrong answer".to_owned()),
+            Err(_) => Some("the test has panicked".to_owned()),
+        };
+        if failure.is_some() {
             eprintln!("  files: {}", folder.keep().display());
-            eprintln!("  repeat: {}", repeat_command(test, seed));
-            failed.push(seed);
         }
+        results.push((seed, failure));
     }
     eprintln!("{}", referee.statistics);
-    assert!(failed.is_empty(), "these seeds failed: {failed:?}");
-}
-
-fn chosen_seeds() -> Option<Vec<u64>> {
-    let range = std::env::var("EVIDENCE_SEEDS").ok()?;
-    let (first, end) = range.split_once("..").expect("EVIDENCE_SEEDS=FIRST..END");
-    Some((first.parse().unwrap()..end.parse().unwrap()).collect())
-}
-
-fn repeat_command(test: &str, seed: u64) -> String {
-    let assignment = |name| Some(format!("{name}='{}' ", std::env::var(name).ok()?));
-    let variables: String = ["REDRILL", "REDRILL_TRUTH", "EVIDENCE_SERVER"]
-        .into_iter()
-        .filter_map(assignment)
-        .collect();
-    format!(
-        "{variables}EVIDENCE_SEEDS={seed}..{} cargo t --test main {test}",
-        seed + 1
-    )
+    generated.assert_only_listed_fail(results);
 }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use redrill_testing::Dice;
 use serde_json::{Value, json};
 
 use super::cluster::{Cluster, Node};
-use crate::support::dice::Dice;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum OnVolume {

@@ -5,13 +5,14 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use redrill_testing::Dice;
+
 use super::answers::{Answer, Grade, compare, draw_limits};
 use super::cluster::{Cluster, PASSWORD};
 use super::collection::{Collection, Source};
 use super::rehearsal::Rehearsal;
 use super::statistics::Statistics;
 use super::truth;
-use crate::support::dice::Dice;
 
 /// One seed, with the folder for its files.
 pub(super) struct Case<'a> {

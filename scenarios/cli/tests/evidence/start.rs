@@ -1,8 +1,9 @@
 //! The files in which an operator finds how a server starts. Each form has a line that would mislead a reader who
 //! understood only a part of it.
 
+use redrill_testing::Dice;
+
 use super::cluster::Node;
-use crate::support::dice::Dice;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Start {

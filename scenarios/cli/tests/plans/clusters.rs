@@ -2,9 +2,8 @@
 
 use std::fmt::Write;
 
+use redrill_testing::Dice;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
-
-use crate::support::dice::Dice;
 
 /// The drill of a cluster of 3 to `most` nodes in one to three zones.
 pub(super) fn random(seed: u64, most: usize) -> String {

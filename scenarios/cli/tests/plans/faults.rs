@@ -5,9 +5,9 @@
 use std::path::Path;
 
 use redrill::reports::rehearsal::{Loss, Rehearsal};
+use redrill_testing::Dice;
 use toml::{Table, Value, toml};
 
-use crate::support::dice::Dice;
 use crate::support::redrill;
 
 /// If the fault destroys a shard, the plan must say so, or the same fault does that without the plan too.

@@ -1,9 +1,9 @@
 //! `plan.sh` on real servers, with one thing that goes wrong.
 
 use redrill::reports::rehearsal::{PlacedNode, Rehearsal};
+use redrill_testing::Dice;
 
 use super::operator::{Ended, Operator};
-use crate::support::dice::Dice;
 
 #[derive(Clone, Debug)]
 pub(super) enum Mishap {

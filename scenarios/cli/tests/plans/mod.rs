@@ -17,10 +17,10 @@ mod operator;
 #[cfg(unix)]
 mod staged;
 
-use std::ops::Range;
 use std::path::Path;
 
 use redrill::reports::rehearsal::{Rehearsal, Stop};
+use redrill_testing::Generated;
 
 use crate::support::installed::needs;
 use crate::support::{assert_passes_shellcheck, one_line, redrill};
@@ -28,34 +28,31 @@ use mishaps::Mishap;
 use operator::Operator;
 
 /// Runs a check for each cluster. A failure does not keep the others from running.
-fn for_each_cluster(test: &str, few: &[u64], check: fn(u64, &str) -> String) {
-    let many = std::env::var("PLAN_SEEDS").ok().map(|it| {
-        let (first, end) = it.split_once("..").unwrap();
-        Vec::from_iter::<Range<u64>>(first.parse().unwrap()..end.parse().unwrap())
-    });
-    let most_nodes = std::env::var("PLAN_NODES")
-        .map_or(if many.is_some() { 30 } else { 7 }, |it| {
-            it.parse().unwrap()
-        });
-    let failed = many
-        .unwrap_or_else(|| few.to_vec())
+fn for_each_cluster([part, test]: [&str; 2], few: &[u64], check: fn(u64, &str) -> String) {
+    let generated = Generated {
+        part,
+        prefix: "PLAN",
+        test,
+    };
+    let results = generated
+        .seeds(few.iter().copied())
         .into_iter()
-        .filter_map(|seed| {
+        .map(|seed| {
+            // The sample is small, so that it is quick.
+            let usual = if few.contains(&seed) { 7 } else { 30 };
+            let most_nodes =
+                std::env::var("PLAN_NODES").map_or(usual, |text| text.parse().unwrap());
             let result =
                 std::panic::catch_unwind(|| check(seed, &clusters::random(seed, most_nodes)));
-            #[expect(clippy::print_stdout, reason = "`--nocapture` shows what was tried")]
-            result
-                .as_ref()
-                .into_iter()
-                .for_each(|it| println!("seed {seed}: {it}"));
-            let repeat = format!(
-                "PLAN_NODES={most_nodes} PLAN_SEEDS={seed}..{} cargo t --test main {test}",
-                seed + 1
-            );
-            result.is_err().then_some(repeat)
+            if let Ok(tried) = &result {
+                eprintln!("seed {seed}: {tried}");
+            }
+            (
+                seed,
+                result.is_err().then(|| "a check has failed".to_owned()),
+            )
         });
-    let failed = Vec::from_iter(failed);
-    assert!(failed.is_empty(), "repeat with\n{}", failed.join("\n"));
+    generated.assert_only_listed_fail(results);
 }
 
 /// The result, and what was printed.
@@ -137,107 +134,116 @@ fn in_words(rehearsal: &Rehearsal) -> String {
 #[test]
 fn a_plan_runs_from_its_files_and_loses_no_key() {
     let seeds = &[0, 1, 2][..crate::support::short_or_long(1, 3)];
-    for_each_cluster("a_plan_runs_from", seeds, |seed, cluster| {
-        let (rehearsal, out, folder) = planned(cluster);
-        assert!(
-            out.lines()
-                .all(|it| it.chars().count() <= 80 || it.contains("MYID")),
-            "{out}"
-        );
-        let plan = rehearsal.plan.as_ref().unwrap();
-        let is_down =
-            |it: &redrill::reports::rehearsal::Rehearsed| it.result.effect.stop.stays_down();
-        let left = if plan.changes.is_empty() {
-            &rehearsal.failures
-        } else {
-            &plan.failures
-        };
-        assert!(
-            (!left.iter().any(is_down) || !rehearsal.on_the_day.is_empty())
-                && rehearsal
-                    .on_the_day
-                    .iter()
-                    .all(|it| !it.advice.commands.is_empty()),
-            "no way out:\n{out}"
-        );
-        if !plan.changes.is_empty() {
-            assert_passes_shellcheck(&script(&folder));
-            assert!(!plan.cost.contains("shards at once"), "{out}");
-            faults::assert_named(seed, &rehearsal, folder.path(), &out);
-            // The search has only seen the seeds 0 and 1.
-            let done = redrill(
-                folder.path(),
-                &[
-                    "run",
-                    "o/plan/apply.toml",
-                    "--seed",
-                    "7",
-                    "--format",
-                    "json",
-                ],
-            );
-            let run = &serde_json::from_str::<serde_json::Value>(&done.out).unwrap()["runs"][0];
-            let was_down = rehearsal
-                .wrong_now
-                .iter()
-                .any(|it| it.starts_with("The cluster is down"));
-            assert_eq!(
-                (&run["verdict"], &run["lost_acked_writes"]),
-                (&"valid".into(), &0.into()),
-                "{out}{}",
-                run["unknowns"]
-            );
+    for_each_cluster(
+        ["plans", "--test main a_plan_runs_from"],
+        seeds,
+        |seed, cluster| {
+            let (rehearsal, out, folder) = planned(cluster);
             assert!(
-                run["lost_shards"].is_null() || was_down && plan.cost.contains("without its keys"),
+                out.lines()
+                    .all(|it| it.chars().count() <= 80 || it.contains("MYID")),
                 "{out}"
             );
-        }
-        in_words(&rehearsal)
-    });
+            let plan = rehearsal.plan.as_ref().unwrap();
+            let is_down =
+                |it: &redrill::reports::rehearsal::Rehearsed| it.result.effect.stop.stays_down();
+            let left = if plan.changes.is_empty() {
+                &rehearsal.failures
+            } else {
+                &plan.failures
+            };
+            assert!(
+                (!left.iter().any(is_down) || !rehearsal.on_the_day.is_empty())
+                    && rehearsal
+                        .on_the_day
+                        .iter()
+                        .all(|it| !it.advice.commands.is_empty()),
+                "no way out:\n{out}"
+            );
+            if !plan.changes.is_empty() {
+                assert_passes_shellcheck(&script(&folder));
+                assert!(!plan.cost.contains("shards at once"), "{out}");
+                faults::assert_named(seed, &rehearsal, folder.path(), &out);
+                // The search has only seen the seeds 0 and 1.
+                let done = redrill(
+                    folder.path(),
+                    &[
+                        "run",
+                        "o/plan/apply.toml",
+                        "--seed",
+                        "7",
+                        "--format",
+                        "json",
+                    ],
+                );
+                let run = &serde_json::from_str::<serde_json::Value>(&done.out).unwrap()["runs"][0];
+                let was_down = rehearsal
+                    .wrong_now
+                    .iter()
+                    .any(|it| it.starts_with("The cluster is down"));
+                assert_eq!(
+                    (&run["verdict"], &run["lost_acked_writes"]),
+                    (&"valid".into(), &0.into()),
+                    "{out}{}",
+                    run["unknowns"]
+                );
+                assert!(
+                    run["lost_shards"].is_null()
+                        || was_down && plan.cost.contains("without its keys"),
+                    "{out}"
+                );
+            }
+            in_words(&rehearsal)
+        },
+    );
 }
 
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_printed_plan_keeps_its_promises_on_real_servers() {
     needs!(RedisServer, RedisCli);
-    for_each_cluster("the_printed_plan", &[3, 6], |seed, cluster| {
-        let server = server();
-        let (rehearsal, out, folder) = if Mishap::needs_cache(seed) {
-            planned_with(&clusters::as_cache(cluster), &["--require", "outage<60s"])
-        } else {
-            planned(cluster)
-        };
-        if rehearsal.changes().is_empty() {
-            assert!(
-                std::env::var("PLAN_SEEDS").is_ok(),
-                "choose a cluster that needs a plan:\n{out}"
+    for_each_cluster(
+        ["plans-real", "--test main the_printed_plan"],
+        &[3, 6],
+        |seed, cluster| {
+            let server = server();
+            let (rehearsal, out, folder) = if Mishap::needs_cache(seed) {
+                planned_with(&clusters::as_cache(cluster), &["--require", "outage<60s"])
+            } else {
+                planned(cluster)
+            };
+            if rehearsal.changes().is_empty() {
+                assert!(
+                    std::env::var("PLAN_SEEDS").is_ok(),
+                    "choose a cluster that needs a plan:\n{out}"
+                );
+                return in_words(&rehearsal);
+            }
+            let mishap = Mishap::draw(seed, &rehearsal, &script(&folder));
+            let followed = follow(&rehearsal, &out, operator(&folder), &mishap);
+            let (real, real_out) = rehearse(
+                folder.path(),
+                &[
+                    "o/after/cluster.toml",
+                    "--server",
+                    &server,
+                    "--no-plan",
+                    "--out",
+                    "real",
+                ],
             );
-            return in_words(&rehearsal);
-        }
-        let mishap = Mishap::draw(seed, &rehearsal, &script(&folder));
-        let followed = follow(&rehearsal, &out, operator(&folder), &mishap);
-        let (real, real_out) = rehearse(
-            folder.path(),
-            &[
-                "o/after/cluster.toml",
-                "--server",
-                &server,
-                "--no-plan",
-                "--out",
-                "real",
-            ],
-        );
-        promises_hold(
-            &rehearsal,
-            &real,
-            &format!("{out}\non real servers:\n{real_out}"),
-        );
-        format!(
-            "{}, {mishap:?}: {followed}, {} promises",
-            in_words(&rehearsal),
-            real.failures.len()
-        )
-    });
+            promises_hold(
+                &rehearsal,
+                &real,
+                &format!("{out}\non real servers:\n{real_out}"),
+            );
+            format!(
+                "{}, {mishap:?}: {followed}, {} promises",
+                in_words(&rehearsal),
+                real.failures.len()
+            )
+        },
+    );
 }
 
 /// Returns how it has ended, in words.

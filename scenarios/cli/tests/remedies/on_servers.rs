@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use redrill_testing::free_port;
 use tempfile::TempDir;
 
 use crate::support::installed::needs;
@@ -36,16 +36,11 @@ fn wait(what: &str, is_done: impl Fn() -> bool) {
 }
 
 impl Cluster {
-    /// Tests run at the same time, so each has a `number` for its own ports.
-    fn start(number: u16) -> Self {
-        let is_free = |port: &u16| {
-            let both = [*port, port + 10_000].map(|port| TcpListener::bind(("127.0.0.1", port)));
-            both.iter().all(Result::is_ok)
-        };
-        let first = 11_700 + number * 16;
+    fn start() -> Self {
+        let first = free_port();
         let mut cluster = Self {
             folder: tempfile::tempdir().unwrap(),
-            ports: (first..first + 16).filter(is_free).take(NODES).collect(),
+            ports: (first..).take(NODES).collect(),
             running: BTreeMap::new(),
         };
         (0..NODES).for_each(|node| cluster.launch(node));
@@ -178,7 +173,7 @@ impl Drop for Cluster {
 #[test]
 fn a_wiped_replica_rejoins_and_all_nodes_forget_its_old_id() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(0);
+    let mut cluster = Cluster::start();
     let old_id = cluster.send(3, "CLUSTER MYID");
     cluster.send(3, "SAVE");
     cluster.restart_without(&[3], &["nodes.conf", "dump.rdb"]);
@@ -197,7 +192,7 @@ fn a_wiped_replica_rejoins_and_all_nodes_forget_its_old_id() {
 #[test]
 fn a_wiped_node_that_has_got_a_key_meanwhile_is_not_joined() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(5);
+    let mut cluster = Cluster::start();
     cluster.restart_without(&[3], &["nodes.conf", "dump.rdb"]);
     assert!(cluster.incident(&[0, 3], &[]).contains("CLUSTER MEET"));
     cluster.send(3, "CLUSTER ADDSLOTSRANGE 0 16383");
@@ -209,7 +204,7 @@ fn a_wiped_node_that_has_got_a_key_meanwhile_is_not_joined() {
 #[test]
 fn a_replica_without_its_nodes_conf_keeps_its_keys_until_the_operator_has_saved_them() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(1);
+    let mut cluster = Cluster::start();
     cluster.send(3, "SAVE");
     cluster.restart_without(&[3], &["nodes.conf"]);
     cluster.until(0, "CLUSTER NODES", "noaddr");
@@ -224,7 +219,7 @@ fn a_replica_without_its_nodes_conf_keeps_its_keys_until_the_operator_has_saved_
 #[test]
 fn a_master_without_its_nodes_conf_gets_its_slots_back_with_its_keys() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(2);
+    let mut cluster = Cluster::start();
     cluster.send(2, "SAVE");
     cluster.restart_without(&[2], &["nodes.conf"]);
     cluster.until(0, "CLUSTER NODES", "noaddr");
@@ -240,7 +235,7 @@ fn a_master_without_its_nodes_conf_gets_its_slots_back_with_its_keys() {
 #[test]
 fn nodes_without_any_nodes_conf_are_joined_with_the_newer_copy_of_a_former_replica() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(3);
+    let mut cluster = Cluster::start();
     cluster.send(0, "SAVE");
     cluster.write(KEYS..2 * KEYS);
     (1..NODES).for_each(|node| assert_eq!(cluster.send(node, "SAVE"), "OK"));
@@ -255,7 +250,7 @@ fn nodes_without_any_nodes_conf_are_joined_with_the_newer_copy_of_a_former_repli
 #[test]
 fn a_resync_loop_in_the_log_of_the_master_ends_with_the_script() {
     needs!(RedisServer);
-    let cluster = Cluster::start(4);
+    let cluster = Cluster::start();
     let limit = "CONFIG SET client-output-buffer-limit 'replica 16kb 0 0' repl-backlog-size 16kb";
     cluster.send(0, &format!("{limit} rdb-key-save-delay 5000"));
     // The key is in a slot of node 0. It ends with its connection, when the server is killed.
@@ -283,7 +278,7 @@ fn a_resync_loop_in_the_log_of_the_master_ends_with_the_script() {
 #[test]
 fn a_dead_replica_starts_only_after_the_wiped_node_at_the_address_of_its_master_has_stopped() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(6);
+    let mut cluster = Cluster::start();
     let master = cluster.send(0, "CLUSTER MYID");
     cluster.send(3, "SAVE");
     cluster.kill(3);
@@ -305,7 +300,7 @@ fn a_dead_replica_starts_only_after_the_wiped_node_at_the_address_of_its_master_
 #[test]
 fn a_late_script_starts_no_replica_if_a_node_runs_at_the_address_of_its_master_again() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(7);
+    let mut cluster = Cluster::start();
     let master = cluster.send(0, "CLUSTER MYID");
     cluster.kill(3);
     cluster.kill(0);
@@ -327,7 +322,7 @@ fn a_late_script_starts_no_replica_if_a_node_runs_at_the_address_of_its_master_a
 #[test]
 fn a_lone_node_is_not_emptied_if_its_master_has_as_many_keys_only_in_other_slots() {
     needs!(RedisServer);
-    let mut cluster = Cluster::start(8);
+    let mut cluster = Cluster::start();
     let forget = format!("CLUSTER FORGET {}", cluster.send(2, "CLUSTER MYID"));
     cluster.send(2, "SAVE");
     cluster.restart_without(&[2], &["nodes.conf"]);

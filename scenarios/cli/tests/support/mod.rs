@@ -1,6 +1,5 @@
 //! Runs the `redrill` binary as a user does.
 
-pub(crate) mod dice;
 pub(crate) mod installed;
 pub(crate) mod served;
 

@@ -3,11 +3,11 @@
 //!
 //! `RANGE_SEEDS=FIRST..END` draws other questions.
 
+use redrill_testing::{Dice, Generated};
 use serde_json::Value;
 use statrs::distribution::{Binomial, DiscreteCDF};
 use tempfile::TempDir;
 
-use crate::support::dice::Dice;
 use crate::support::redrill;
 
 /// Behind an answer, and behind each check of it.
@@ -222,9 +222,13 @@ fn has_failover(run: &Value) -> bool {
 
 #[test]
 fn plain_runs_confirm_the_answers_to_drawn_questions() {
-    let seeds = std::env::var("RANGE_SEEDS").unwrap_or_else(|_| "0..1".to_owned());
-    let mut failures = Vec::new();
-    for seed in redrill::sweep::seeds(&seeds).unwrap() {
+    let generated = Generated {
+        part: "ranges",
+        prefix: "RANGE",
+        test: "--test main drawn_questions",
+    };
+    let mut results = Vec::new();
+    for seed in generated.seeds([0]) {
         let Question {
             checks, refuted, ..
         } = Question::drawn(seed);
@@ -234,14 +238,10 @@ fn plain_runs_confirm_the_answers_to_drawn_questions() {
             "question {seed}: {checks} checks, {} refuted",
             refuted.len()
         );
-        failures.extend(refuted.iter().map(|why| {
-            format!(
-                "{why}\nRANGE_SEEDS={seed}..{} cargo t --test main drawn_questions",
-                seed + 1
-            )
-        }));
+        refuted.iter().for_each(|why| eprintln!("{why}"));
+        results.push((seed, (!refuted.is_empty()).then(|| "refuted".to_owned())));
     }
-    assert!(failures.is_empty(), "{}", failures.join("\n\n"));
+    generated.assert_only_listed_fail(results);
 }
 
 #[test]

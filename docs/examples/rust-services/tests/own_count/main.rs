@@ -1,6 +1,6 @@
 //! The measures of a program agree with its own clock and count, or are bounds that hold.
 //!
-//! `OWN_COUNT_SEEDS=0..500` chooses the cases. A range of one prints its result.
+//! `OWN_COUNT_SEEDS=0..500` chooses the cases. A single seed prints its result.
 
 mod shop;
 
@@ -12,6 +12,7 @@ use rand::{Rng, SeedableRng};
 use redrill::Drill;
 use redrill::reports::expectations::EvaluatedExpectation;
 use redrill::sim::scenario::AnyMeasure;
+use redrill_testing::Generated;
 
 use shop::{Count, KEY, Library, Settings};
 
@@ -146,9 +147,12 @@ fn judge(seed: u64, prints: bool) -> Verdict {
 
 #[test]
 fn the_measures_of_a_program_agree_with_its_own_count() {
-    let range = std::env::var("OWN_COUNT_SEEDS").unwrap_or_else(|_| "0..40".to_owned());
-    let (first, end) = range.split_once("..").expect("a range is FIRST..END");
-    let seeds = Vec::from_iter(first.parse::<u64>().unwrap()..end.parse().unwrap());
+    let generated = Generated {
+        part: "services",
+        prefix: "OWN_COUNT",
+        test: "--manifest-path docs/examples/rust-services/Cargo.toml --test own_count",
+    };
+    let seeds = generated.seeds(0..40);
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
     let each = |index: usize| judge(seeds[index], seeds.len() == 1);
     let verdicts = redrill::sim::in_parallel(seeds.len(), jobs, each).unwrap();
@@ -168,10 +172,9 @@ fn the_measures_of_a_program_agree_with_its_own_count() {
         bounds <= seeds.len().div_ceil(20),
         "more than 5 % of the gaps are only bounds"
     );
-    if let Some((Verdict::Wrong(what), seeds)) = by_verdict.last_key_value() {
-        let (seed, next) = (seeds[0], seeds[0] + 1);
-        panic!(
-            "wrong {what}. Repeat it: OWN_COUNT_SEEDS={seed}..{next} cargo test --test own_count -- --nocapture"
-        );
-    }
+    let results = by_verdict.iter().flat_map(|(verdict, seeds)| {
+        let failure = matches!(verdict, Verdict::Wrong(_)).then(|| format!("{verdict:?}"));
+        seeds.iter().map(move |seed| (*seed, failure.clone()))
+    });
+    generated.assert_only_listed_fail(results);
 }

@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 
-use super::Dice;
+use redrill_testing::Dice;
+
 use super::world::World;
 use crate::incident::read::dates;
 
@@ -97,7 +98,7 @@ impl Damage {
     }
 
     pub(super) fn apply(self, world: &World, draw: u64) -> Given {
-        let mut dice = Dice((world.seed << 20) + (draw << 5) + self as u64);
+        let mut dice = Dice::new((world.seed << 20) + (draw << 5) + self as u64);
         let logs = world.logs.iter().cloned().enumerate();
         let mut given = Given {
             name: format!("{}-{self:?}-{draw}", world.seed),
@@ -112,7 +113,7 @@ impl Damage {
             has_config: draw % 2 == 1,
             is_complete: !self.removes_lines() && self != Self::OtherClocks,
         };
-        let chosen = [(); 3].map(|()| dice.one_of(&Self::ALL[1..Self::ALL.len() - 1]));
+        let chosen = [(); 3].map(|()| dice.pick(&Self::ALL[1..Self::ALL.len() - 1]));
         for damage in Self::ALL
             .into_iter()
             .filter(|it| *it == self || self == Self::Several && chosen.contains(it))
@@ -131,18 +132,18 @@ impl Damage {
         match self {
             Self::Nothing | Self::Several => {}
             Self::SomeNodes => {
-                for _ in 0..=dice.below(logs.len() as u64 - 1) {
-                    logs.remove(dice.below(logs.len() as u64) as usize);
+                for _ in 0..=dice.below((logs.len() - 1).max(1)) {
+                    logs.remove(dice.below(logs.len()));
                 }
             }
             Self::TimeWindow => {
-                let from_ms = dice.below(world.end_ms as u64 / 2) as i64;
-                let to_ms = from_ms + dice.below(world.end_ms as u64) as i64;
+                let from_ms = dice.number_below(world.end_ms as u64 / 2) as i64;
+                let to_ms = from_ms + dice.number_below(world.end_ms as u64) as i64;
                 keep(logs, &|at_ms, _| (from_ms..=to_ms).contains(&at_ms));
             }
             Self::Grep => {
                 let id = dice
-                    .one_of(
+                    .pick(
                         &world
                             .header
                             .nodes
@@ -152,7 +153,7 @@ impl Damage {
                     )
                     .to_string();
                 let words = SEARCHES
-                    .get(dice.below(9) as usize)
+                    .get(dice.below(9))
                     .map_or(vec![id.as_str()], |it| it.to_vec());
                 keep(logs, &|_, text| {
                     words
@@ -162,8 +163,8 @@ impl Damage {
             }
             Self::OnlyWarnings => keep(logs, &|_, text| !text.contains(" * ")),
             Self::ShortIds => {
-                let length = dice.one_of(&[8, 12, 20]);
-                let mark = dice.one_of(&["", "..."]);
+                let length = dice.pick(&[8, 12, 20]);
+                let mark = dice.pick(&["", "..."]);
                 for id in world.ids.keys().map(ToString::to_string) {
                     for (_, text) in logs.iter_mut().flat_map(|log| &mut log.lines) {
                         *text = text.replace(&id, &format!("{}{mark}", &id[..length]));
@@ -194,9 +195,9 @@ impl Damage {
                 ),
             ),
             Self::OtherClocks => {
-                let some_ms = dice.below(60_000) as i64 - 30_000;
+                let some_ms = dice.number_below(60_000) as i64 - 30_000;
                 log.ahead_ms =
-                    dice.one_of(&[0, 0, some_ms, some_ms / 10, 3_600_000, some_ms - 19_800_000]);
+                    dice.pick(&[0, 0, some_ms, some_ms / 10, 3_600_000, some_ms - 19_800_000]);
                 lines
                     .iter_mut()
                     .for_each(|it| it.1 = shifted(&it.1, log.ahead_ms).unwrap_or(it.1.clone()));
@@ -211,15 +212,15 @@ impl Damage {
                             index,
                             (
                                 lines[index].0,
-                                with_pid(&warning, 70_000 + dice.below(9999)),
+                                with_pid(&warning, 70_000 + dice.number_below(9999)),
                             ),
                         );
                     }
                 }
             }
             Self::NarrowScreen => {
-                let columns = 70 + dice.below(90) as usize;
-                let mark = dice.one_of(&["", "$", ">"]);
+                let columns = 70 + dice.below(90);
+                let mark = dice.pick(&["", "$", ">"]);
                 lines
                     .iter_mut()
                     .for_each(|(_, text)| cut(text, columns, mark));
@@ -227,15 +228,15 @@ impl Damage {
             Self::CutLines => {
                 for (_, text) in lines {
                     let after_role = text.find(' ').unwrap_or(text.len());
-                    let columns = after_role + dice.below(10 * text.len() as u64) as usize;
-                    cut(text, columns, dice.one_of(&["", "$", "..."]));
+                    let columns = after_role + dice.below((10 * text.len()).max(1));
+                    cut(text, columns, dice.pick(&["", "$", "..."]));
                 }
             }
             Self::NoBreakSpaces => lines
                 .iter_mut()
                 .for_each(|(_, text)| *text = text.replace(' ', "\u{a0}")),
             Self::NewestFirst => lines.reverse(),
-            Self::LinesTwice if dice.below(2) == 0 => lines.extend_from_within(..),
+            Self::LinesTwice if dice.number_below(2) == 0 => lines.extend_from_within(..),
             Self::LinesTwice => {
                 *lines = lines
                     .iter()

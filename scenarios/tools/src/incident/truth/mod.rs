@@ -11,9 +11,17 @@ mod world;
 
 use std::path::PathBuf;
 
+use redrill_testing::Generated;
+
 use damage::Damage;
 use judge::Tally;
 use world::World;
+
+const INCIDENTS: Generated<'_> = Generated {
+    part: "incidents",
+    prefix: "INCIDENT",
+    test: "--lib many_incidents",
+};
 
 /// The first seed in which a paused master is replaced.
 const PAUSED_MASTER: u64 = 18;
@@ -27,6 +35,7 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
     };
     let damages = Damage::ALL.into_iter().filter(is_wanted);
     let mut tallies = Vec::from_iter(damages.map(|damage| (damage, Tally::default())));
+    let mut results = Vec::new();
     for world in worlds {
         // These logs are long, and differ little from draw to draw.
         let draws = if troubles::Trouble::of_seed(world.seed).is_some() {
@@ -34,9 +43,16 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
         } else {
             draws
         };
+        let mut failure = None;
         for (damage, tally) in &mut tallies {
+            let known = tally.wrong.len();
             (0..draws).for_each(|draw| tally.judge(&world, &damage.apply(&world, draw)));
+            for statement in &tally.wrong[known..] {
+                println!("{statement}");
+                failure = Some("a false statement".to_owned());
+            }
         }
+        results.push((world.seed, failure));
     }
     println!(
         "damage          incidents statements false  failovers shard successor duration  served while FAIL process network unknown"
@@ -44,12 +60,7 @@ fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tall
     for (damage, tally) in &tallies {
         println!("{:15} {tally}", format!("{damage:?}"));
     }
-    let wrong: Vec<&str> = tallies
-        .iter()
-        .flat_map(|it| &it.1.wrong)
-        .map(String::as_str)
-        .collect();
-    assert!(wrong.is_empty(), "false statements:\n{}", wrong.join("\n"));
+    INCIDENTS.assert_only_listed_fail(results);
     tallies
 }
 
@@ -89,28 +100,14 @@ fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
 #[test]
 #[ignore = "takes minutes"]
 fn no_statement_about_many_incidents_is_false() {
-    let variable = |name, default: &str| std::env::var(name).unwrap_or(default.to_owned());
-    let seeds = variable("INCIDENT_SEEDS", "0..400");
-    let (from, to) = seeds.split_once("..").unwrap();
-    let seeds = from.parse().unwrap()..to.parse().unwrap();
-    let worlds = seeds.filter_map(|seed| runs::world(seed, folder().as_deref()));
-    tallies(worlds, variable("INCIDENT_DRAWS", "5").parse().unwrap());
+    let draws = std::env::var("INCIDENT_DRAWS").map_or(5, |text| text.parse().unwrap());
+    let seeds = INCIDENTS.seeds(0..400).into_iter();
+    tallies(
+        seeds.filter_map(|seed| runs::world(seed, folder().as_deref())),
+        draws,
+    );
 }
 
 fn folder() -> Option<PathBuf> {
     std::env::var_os("INCIDENT_FOLDER").map(PathBuf::from)
-}
-
-/// Random numbers that depend only on their seed.
-struct Dice(u64);
-
-impl Dice {
-    fn below(&mut self, limit: u64) -> u64 {
-        self.0 = xxhash_rust::xxh3::xxh3_64(&self.0.to_le_bytes());
-        self.0 % limit.max(1)
-    }
-
-    fn one_of<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len() as u64) as usize]
-    }
 }

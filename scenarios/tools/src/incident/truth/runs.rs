@@ -9,11 +9,11 @@ use std::sync::Mutex;
 use redrill_sim::trace::Trace;
 use redrill_sim::trace_io;
 
-use super::Dice;
 use super::troubles::Trouble;
 use super::world::World;
 use redrill::Drill;
 use redrill::hunt::{Hunt, Servers};
+use redrill_testing::Dice;
 
 /// `None` if real servers cannot run the drill of this seed. `folder` keeps runs.
 pub(super) fn world(seed: u64, folder: Option<&Path>) -> Option<World> {
@@ -110,21 +110,21 @@ fn wild(seed: u64) -> Option<String> {
 
 /// A master fails, often with something else.
 fn plain(seed: u64) -> String {
-    let mut dice = Dice(seed);
-    let timeout_ms = dice.one_of(&[1000, 2000, 2000, 5000]);
-    let (masters, replicas) = dice.one_of(&[(3, 1), (3, 1), (3, 2), (5, 1)]);
+    let mut dice = Dice::new(seed);
+    let timeout_ms = dice.pick(&[1000, 2000, 2000, 5000]);
+    let (masters, replicas) = dice.pick(&[(3, 1), (3, 1), (3, 2), (5, 1)]);
     let replica = if replicas == 1 { "r1" } else { "r1a" };
     let mut text = format!(
         "duration = '{}ms'\n[cluster]\nmasters = {masters}\nreplicas-per-master = {replicas}\n[config]\n\
          cluster-node-timeout = {timeout_ms}\nrepl-diskless-sync-delay = 0\nappendonly = '{}'\n\
          cluster-require-full-coverage = '{}'\n[workload]\nclients = {{ count = 1, rate = '5/s' }}\n",
         7000 + 7 * timeout_ms,
-        dice.one_of(&["yes", "no"]),
-        dice.one_of(&["yes", "yes", "yes", "no"]),
+        dice.pick(&["yes", "no"]),
+        dice.pick(&["yes", "yes", "yes", "no"]),
     );
-    let second = dice.one_of(&["", "", "m2", replica]);
+    let second = dice.pick(&["", "", "m2", replica]);
     for (node, latest_ms) in [("m1", 1000), (second, 2 * timeout_ms)] {
-        let fault = dice.one_of(&[
+        let fault = dice.pick(&[
             "crash = 'NODE'\nrestart-after",
             "crash = 'NODE'\nrestart-after",
             "crash = 'NODE'\nhow = 'shutdown'\nrestart-after",
@@ -133,8 +133,8 @@ fn plain(seed: u64) -> String {
             "cut = 'NODE'\nfor",
         ]);
         let (at_ms, for_ms) = (
-            3000 - latest_ms / 4 + dice.below(latest_ms),
-            timeout_ms + dice.below(4 * timeout_ms),
+            3000 - latest_ms / 4 + dice.number_below(latest_ms),
+            timeout_ms + dice.number_below(4 * timeout_ms),
         );
         if !node.is_empty() {
             text += &format!(

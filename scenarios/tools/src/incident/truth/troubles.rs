@@ -1,8 +1,8 @@
 //! Drills in which no replica takes over by itself. We know why, so the first sentences must say it.
 
 use redrill_reports::diagnostics::Code;
+use redrill_testing::Dice;
 
-use super::Dice;
 use crate::incident::codes;
 
 #[derive(Clone, Copy, Debug)]
@@ -38,10 +38,10 @@ impl Trouble {
     }
 
     pub(super) fn drill(self, seed: u64) -> String {
-        let mut dice = Dice(seed);
-        let how = dice.one_of(&["kill", "shutdown", "power-off"]);
-        let appendonly = dice.one_of(&["yes", "no"]);
-        let back_ms = 4000 + dice.below(2000);
+        let mut dice = Dice::new(seed);
+        let how = dice.pick(&["kill", "shutdown", "power-off"]);
+        let appendonly = dice.pick(&["yes", "no"]);
+        let back_ms = 4000 + dice.number_below(2000);
         let crash = |node: &str| format!("[[step]]\nat = '3s'\ncrash = '{node}'\nhow = '{how}'\n");
         let restart = |node: &str| {
             format!(

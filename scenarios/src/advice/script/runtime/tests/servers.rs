@@ -2,20 +2,16 @@
 //!
 //! `RUNTIME_SERVER` names another program than `redis-server`, of version 7 or later.
 
-use std::fs::File;
 use std::io::Write;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use indexmap::IndexMap;
+use redrill_testing::free_port;
 
 use crate::advice::script::shell::Shell;
 use crate::drill::operations::Operations;
-
-/// The system gives the ports of clients only higher numbers, also for the cluster bus.
-const PORTS: std::ops::Range<u16> = 11200..12000;
 
 /// The slot of all keys here.
 pub(super) const SLOT: u16 = 3300;
@@ -28,7 +24,6 @@ pub(super) struct Servers {
 struct Server {
     process: Child,
     port: u16,
-    _reservation: File,
 }
 
 impl Drop for Server {
@@ -44,16 +39,6 @@ pub(super) fn is_installed(program: &str) -> bool {
 
 fn server_program() -> String {
     std::env::var("RUNTIME_SERVER").unwrap_or_else(|_| "redis-server".to_owned())
-}
-
-/// Tests run in several processes, and a server binds its port only some time after its start. So a file lock reserves it.
-fn free_port() -> (u16, File) {
-    let is_free = |port: u16| TcpListener::bind(("127.0.0.1", port)).is_ok();
-    let reserved = PORTS.into_iter().find_map(|port| {
-        let file = File::create(std::env::temp_dir().join(format!("redrill-port-{port}"))).ok()?;
-        (file.try_lock().is_ok() && is_free(port) && is_free(port + 10_000)).then_some((port, file))
-    });
-    reserved.unwrap()
 }
 
 impl Servers {
@@ -78,7 +63,7 @@ impl Servers {
     }
 
     pub(super) fn start(&mut self, name: &'static str, options: &str) {
-        let (port, _reservation) = free_port();
+        let port = free_port();
         let options = format!(
             "--port {port} --bind 127.0.0.1 --cluster-enabled yes --repl-diskless-sync-delay 0 \
              --rdbcompression no {options}"
@@ -90,14 +75,7 @@ impl Servers {
             .spawn();
         let process = process.unwrap();
         let own = format!("process_id:{}\r", process.id());
-        self.all.insert(
-            name,
-            Server {
-                process,
-                port,
-                _reservation,
-            },
-        );
+        self.all.insert(name, Server { process, port });
         self.wait(name, "INFO server", &own);
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-pub(crate) struct OpenFailures {
+pub struct OpenFailures {
     /// By the name of the case.
     all: BTreeMap<String, Failure>,
 }
@@ -18,18 +18,25 @@ struct Failure {
 }
 
 impl OpenFailures {
-    pub(crate) fn parse(text: &str) -> Self {
-        let all: BTreeMap<String, Failure> = toml::from_str(text).unwrap();
+    /// Those of one part of `.ci/long`.
+    pub fn of(part: &str) -> Self {
+        let file = concat!(env!("CARGO_MANIFEST_DIR"), "/open-failures.toml");
+        Self::parse(&std::fs::read_to_string(file).unwrap(), part)
+    }
+
+    fn parse(text: &str, part: &str) -> Self {
+        let mut parts: BTreeMap<String, BTreeMap<String, Failure>> = toml::from_str(text).unwrap();
+        let all = parts.remove(part).unwrap_or_default();
         assert!(all.values().all(|failure| !failure.cause.is_empty()));
         Self { all }
     }
 
-    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+    pub fn names(&self) -> impl Iterator<Item = &str> {
         self.all.keys().map(String::as_str)
     }
 
     /// Why this result of a case must fail the test. `failure` is its verdict, if that is one.
-    pub(crate) fn surprise(&self, name: &str, failure: Option<&str>) -> Option<&'static str> {
+    pub fn surprise(&self, name: &str, failure: Option<&str>) -> Option<&'static str> {
         match (self.all.get(name), failure) {
             (None, Some(_)) => Some("fails"),
             (Some(_), None) => Some("passes, so remove it from open-failures.toml"),
@@ -43,7 +50,10 @@ impl OpenFailures {
 
 #[test]
 fn only_a_new_failure_and_a_listed_success_are_surprises() {
-    let list = OpenFailures::parse("known = { verdict = 'NoRepair', cause = 'its cause' }");
+    let list = OpenFailures::parse(
+        "own.known = { verdict = 'NoRepair', cause = 'its cause' }\nother.new = { verdict = 'NoRepair', cause = 'another' }",
+        "own",
+    );
     for (name, failure, is_surprise) in [
         ("known", Some("NoRepair"), false),
         ("known", Some("Worse"), true),
