@@ -417,6 +417,8 @@ pub(crate) enum Felt {
     Failed(Access),
     /// The old master still served other clients.
     FailedForSome,
+    /// The same, and those were cut off with it. They have an outage of their own, which is often longer.
+    FailedOutsidePartition,
     FailedOnAndOff,
     /// No command failed.
     Waited,

@@ -45,11 +45,12 @@ pub(crate) enum Claim<'a> {
     Refused(Vec<&'a str>),
 }
 
-const HEADLINES: [&str; 6] = [
+const HEADLINES: [&str; 7] = [
     "Commands for ",
     "Writes to ",
     "Reads from ",
     "Some clients could not use ",
+    "Clients outside the partition could not use ",
     "No master took writes for ",
     "The old master of ",
 ];

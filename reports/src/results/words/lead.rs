@@ -57,6 +57,9 @@ impl Impact {
         match self.felt {
             Felt::Failed(access) => say!("{} {shards} failed {how_long}.", access.words()[0]),
             Felt::FailedForSome => say!("Some clients could not use {shards} {how_long}."),
+            Felt::FailedOutsidePartition => {
+                say!("Clients outside the partition could not use {shards} {how_long}.")
+            }
             Felt::FailedOnAndOff => say!("Writes to {shards} failed on and off {how_long}."),
             Felt::Waited => say!("Commands for {shards} were held up {how_long}."),
             Felt::NotTried => say!("No master took writes for {shards} {how_long}."),
@@ -221,6 +224,9 @@ impl OfRuns {
             ),
             Some(Felt::FailedForSome) => {
                 say!("In {runs}, some clients could not use {shards} for {time}.")
+            }
+            Some(Felt::FailedOutsidePartition) => {
+                say!("In {runs}, clients outside the partition could not use {shards} for {time}.")
             }
             Some(_) | None => say!("In {runs}, the outage of {shards} lasted {time}."),
         }];

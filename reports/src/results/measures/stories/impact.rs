@@ -150,6 +150,7 @@ impl Group<'_> {
             .map(|is_write| self.history.clients.replies(is_write, &outage.slots, span));
         let is_split =
             outage.stretches[0].state == State::Losing && span.from_us == outage.span.from_us;
+        let has_stranded_clients = !self.history.window(outage).out_of_reach.is_empty();
         // A master that shuts down first pauses only writes.
         let is_nearly_all =
             |gap_us: u64| gap_us + USUAL_US >= span.length_us() && 2 * gap_us >= span.length_us();
@@ -157,6 +158,9 @@ impl Group<'_> {
             (0, 0) if writes.served > 0 => Felt::Unnoticed,
             (0, 0) if writes.delayed + reads.delayed > 0 => Felt::Waited,
             (0, 0) => Felt::NotTried,
+            _ if writes.served > 0 && is_split && has_stranded_clients => {
+                Felt::FailedOutsidePartition
+            }
             _ if writes.served > 0 && is_split => Felt::FailedForSome,
             _ if writes.served > 0 => Felt::FailedOnAndOff,
             _ if reads.served == 0 && outage.main.state.is_master_lost() => {
