@@ -5,6 +5,7 @@ use redrill::internal::Depth;
 use redrill::reports::advice::Advice;
 use redrill::reports::html::{Attempt, Debrief};
 use redrill::reports::summary::RunSummary;
+use redrill::sim::fault::Effect;
 
 use super::NO_GAME;
 use crate::lab::state::Lab;
@@ -65,6 +66,8 @@ pub(super) fn finish(lab: &Lab) -> Result<(), String> {
 
 fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
     let sick = idle.set(&format!("duration={at_ms}ms")).ok()?;
+    let mut steps = sick.scenario().steps.iter();
+    let has_dead_nodes = steps.any(|step| matches!(step.action.effect(), Effect::Ends(_)));
     let is_down = run(&sick, seed)?
         .measures?
         .outages
@@ -72,10 +75,12 @@ fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
         .any(|outage| outage.is_open);
     let (advice, run) = match is_down.then(|| sick.repaired_at_end(seed)) {
         Some(Some((mut advice, run))) => {
-            advice.cautions.insert(
-                0,
-                "This repair assumes that no dead node returns.".to_owned(),
-            );
+            if has_dead_nodes {
+                advice.cautions.insert(
+                    0,
+                    "This repair assumes that no dead node returns.".to_owned(),
+                );
+            }
             (advice, Ok(run))
         }
         Some(None) => (Advice::default(), Err("it found none")),
