@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::RealCluster;
+use redrill::import::{RealCluster, ZoneRule};
 use redrill::internal::named_files;
 use redrill::reports::summary::ON_CLUSTER;
 use redrill::{Drill, InvalidDrill, LibraryDrill, RealServers};
@@ -99,7 +99,10 @@ impl Document {
         let read = self.read(drill.name, drill.text, overrides)?;
         // Two nodes would stand for the zone, and the page has no place for that warning.
         if read.scenario().cluster.zones.len() < 2 && drill.text.contains("\"zone:") {
-            return Err("it has no zones. Name them with `redrill import --zone`".to_owned());
+            return Err(
+                "it has no zones. Name them where you paste it, or with `redrill import --zone`"
+                    .to_owned(),
+            );
         }
         Ok(merged(&read).unwrap_or_else(|| drill.text.to_owned()))
     }
@@ -108,11 +111,15 @@ impl Document {
     pub(super) fn import(
         &self,
         list: &str,
+        zones: &str,
         overrides: &[String],
     ) -> Result<(String, Vec<String>), String> {
         const NAME: &str = "the pasted text";
+        let zones = zones.split_whitespace().map(str::parse);
+        let zones: Result<Vec<ZoneRule>, _> = zones.collect();
+        let zones = zones.map_err(|error| error.to_string())?;
         let cluster = RealCluster::parse(list, NAME).map_err(|error| error.to_string())?;
-        let examined = cluster.with_paste(NAME, list).examine("imported", &[]);
+        let examined = cluster.with_paste(NAME, list).examine("imported", &zones);
         let examined = examined.map_err(|error| error.to_string())?;
         if examined.diagnosis.is_unlike_its_drill {
             return Err("no simulation can begin from this state of the cluster. `redrill incident` explains it".to_owned());

@@ -35,6 +35,8 @@ pub(super) enum Request {
     /// The user has pasted a list of nodes.
     Cluster {
         text: String,
+        /// The values of `--zone`, separated by spaces.
+        zones: String,
     },
     /// Adds the limits that all seeds suggest.
     MakeTest,
@@ -76,9 +78,9 @@ impl Request {
                 Ok(())
             }),
             Self::Text { text, .. } if !text.contains(" = ") && is_list_of_nodes(&text) => {
-                lab.change(|state| state.open_cluster(&text))
+                lab.change(|state| state.open_cluster(&text, ""))
             }
-            Self::Cluster { text } => lab.change(|state| state.open_cluster(&text)),
+            Self::Cluster { text, zones } => lab.change(|state| state.open_cluster(&text, &zones)),
             Self::Tour { tour } => lab.change(|state| {
                 let text = tour.text(&state.current.drill)?;
                 state.open(text)
@@ -181,13 +183,15 @@ impl State {
         self.replace_text(text, None)
     }
 
-    fn open_cluster(&mut self, list: &str) -> Result<(), String> {
+    fn open_cluster(&mut self, list: &str, zones: &str) -> Result<(), String> {
         if self.document.has_file() {
             return Err(
                 "a list of nodes would replace your file. Start the lab without one".to_owned(),
             );
         }
-        let (text, overrides) = self.document.import(list, self.history.overrides())?;
+        let (text, overrides) = self
+            .document
+            .import(list, zones, self.history.overrides())?;
         self.open(text)?;
         self.history.set_overrides(overrides);
         Ok(())

@@ -79,6 +79,16 @@ inLab("a pasted cluster opens with its addresses, and a host can be killed", {},
   assert.match(await lab.card("m1"), /192.0.2.1:6379/);
 });
 
+inLab("with its zones, a pasted cluster can lose one", {}, async (lab) => {
+  await lab.press("Your cluster…");
+  await lab.page.locator("#nodes").fill(nodes(3));
+  await lab.page.locator("#zones").fill("a=192.0.2.1 b=192.0.2.2,192.0.2.103 c=192.0.2.3,192.0.2.102");
+  await lab.press("Open");
+  await lab.choose("#library", "az-loss");
+  assert.match(await lab.text(), /crash = "zone:b"/);
+  assert.match(await lab.words("#headline"), /m2's shard failed/);
+});
+
 inLab("a paste keeps the settings of the command line, and replaces its cluster", { words: ["--set", "cluster.masters=5", "--set", "config.cluster-node-timeout=3000"] }, async (lab) => {
   await lab.type(nodes(3));
   assert.match(await lab.node("r1").innerText(), /192.0.2.1:6380/);

@@ -61,7 +61,7 @@ class LabPage {
     mountSeeds(this.server);
     this.#test = new TestDialog(this.server, setup);
     // With a file, one slip would save another cluster over it.
-    if (!setup.hasFile) mountPaste((text) => this.#open({ request: "cluster", text }));
+    if (!setup.hasFile) mountPaste((text, zones) => this.#open({ request: "cluster", text, zones }));
     find("tours", HTMLElement).addEventListener("click", async (event) => {
       const tour = clickedData(event, "tour");
       if (tour && (await this.#open({ request: "tour", tour }))) this.#playWhenShown("start");

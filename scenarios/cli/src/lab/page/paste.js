@@ -6,7 +6,7 @@ import { notify } from "./server.js";
 /** A line of `CLUSTER NODES`. The lab decides what else the text has. */
 const NODE_LINE = /[0-9a-f]{40} \S*:\d+\S* \S*(master|slave)/;
 
-/** @param {(text: string) => Promise<boolean>} open */
+/** @param {(text: string, zones: string) => Promise<boolean>} open */
 export function mountPaste(open) {
   const [dialog, field, error] = [find("paste-box", HTMLDialogElement), find("nodes", HTMLTextAreaElement), find("paste-error", HTMLElement)];
   const button = find("own-cluster", HTMLButtonElement);
@@ -15,7 +15,7 @@ export function mountPaste(open) {
   find("cancel-paste", HTMLButtonElement).addEventListener("click", () => dialog.close());
   find("paste", HTMLFormElement).addEventListener("submit", async (event) => {
     event.preventDefault();
-    if (await open(field.value)) dialog.close();
+    if (await open(field.value, find("zones", HTMLInputElement).value)) dialog.close();
     // The dialog covers the notice.
     error.textContent = dialog.open ? find("notice", HTMLElement).textContent : "";
     notify(null);
@@ -24,6 +24,7 @@ export function mountPaste(open) {
     const text = event.clipboardData?.getData("text") ?? "";
     if (dialog.open || event.target instanceof HTMLInputElement || !NODE_LINE.test(text) || text.includes(" = ")) return;
     event.preventDefault();
-    open(text);
+    field.value = text;
+    open(text, "");
   });
 }

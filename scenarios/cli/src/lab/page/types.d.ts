@@ -137,7 +137,7 @@ type LabRequest =
   | { request: "text"; text: string; gesture: number }
   | { request: "library"; name: string }
   | { request: "tour"; tour: string }
-  | { request: "cluster"; text: string }
+  | { request: "cluster"; text: string; zones: string }
   | { request: "show"; seed: string; pinned: boolean }
   | { request: "ask"; node: string; command: string; atMs: number }
   | { request: "undo" | "redo" | "make-test" | "repair" | "pin" | "unpin" | "save" | "downloaded" };
