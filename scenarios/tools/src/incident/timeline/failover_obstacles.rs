@@ -44,13 +44,17 @@ impl Analysis {
     pub(crate) fn obstacle_of(&self, down: &Down) -> Option<Obstacle> {
         let absence = &down.absence;
         let successor = absence.end.and_then(End::successor);
-        self.obstacles(down.start_ms(), absence.over_ms() + APART_MS)
-            .find(|obstacle| {
-                // A paused master reads the request for its vote after the election.
-let is_late = matches!(absence.end, Some(End::Succeeded(won)) if won.at_ms() < obstacle.sign.at_ms());
-!is_late && obstacle.master == Some(absence.who)
-                    && successor.is_none_or(|successor| successor == obstacle.replica)
-            })
+        // A vote that is refused just before the win was not needed. A paused master reads the request only after it.
+        let until_ms = match absence.end {
+            Some(End::Succeeded(won)) => won.at_ms() - MESSAGE_MS,
+            _ => i64::MAX,
+        };
+        let mut all = self.obstacles(down.start_ms(), absence.over_ms() + APART_MS);
+        all.find(|obstacle| {
+            obstacle.sign.at_ms() <= until_ms
+                && obstacle.master == Some(absence.who)
+                && successor.is_none_or(|successor| successor == obstacle.replica)
+        })
     }
 
     fn obstacle(&self, sign: Sign) -> Option<Obstacle> {

@@ -3,6 +3,7 @@
 //! No line says when a master stopped: it may have hung before it crashed, and its replica may have noticed it late. So
 //! logs prove only a lower bound. We collect the stretches of time that two lines prove, and join those that overlap.
 
+use redrill_sim::server_lines::words::Said;
 use tiny_sort::stable::sort_by_key;
 
 use super::lines_about_nodes::{Clue, WRITABLE_DELAY_MS};
@@ -115,7 +116,13 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
         }
     }
     if let Some(mark) = absence.mark() {
-        let before_ms = timeout_ms.unwrap_or(0);
+        let silent_ms = timeout_ms.unwrap_or(0);
+        // The reports behind the mark can be from its time as a replica.
+        let mut silent = nodes[absence.who]
+            .within(mark.at_ms() - silent_ms, mark.at_ms())
+            .iter();
+        let promotion = silent.rfind(|line| line.said == Said::Wins);
+        let before_ms = promotion.map_or(silent_ms, |line| mark.at_ms() - line.at_ms);
         all.push(Proof {
             before_ms,
             ..between(mark, mark)
