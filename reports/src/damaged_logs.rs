@@ -120,7 +120,9 @@ proptest! {
 
     #[test]
     fn damaged_logs_break_no_assumption_of_the_checkers_and_measures(damages in vec(damage(), 1..12), split in any::<bool>()) {
-        let trace = damaged(facts(if split { partition_and_stall() } else { kill_master() }), &damages);
+        let mut trace = damaged(facts(if split { partition_and_stall() } else { kill_master() }), &damages);
+        // `replay` judges no other log.
+        trace.records = trace.ordered_records().map(|(_, record)| record.clone()).collect();
         let _ = Measures::of(&trace, &check(&trace));
     }
 }

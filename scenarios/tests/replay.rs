@@ -75,3 +75,17 @@ fn a_cluster_that_never_formed_is_inconclusive_again() {
     let words = &summary.failures[0].words;
     assert!(words.starts_with("the cluster did not form: "), "{words}");
 }
+
+#[test]
+fn a_log_whose_records_are_out_of_order_gets_no_verdict() {
+    let saved = Mutex::new(None);
+    let drill = Drill::parse("duration = '1s'").unwrap().seed(0);
+    let _ = drill
+        .simulate(&|run| *saved.lock().unwrap() = run.trace.cloned())
+        .unwrap();
+    let mut trace = saved.into_inner().unwrap().unwrap();
+    trace.records.last_mut().unwrap().at_us = 1;
+    let replayed = redrill::replay(&trace, "", &|_| ());
+    assert!(!replayed.passed());
+    assert!(crate::one_line(replayed).contains("the event log is damaged"));
+}

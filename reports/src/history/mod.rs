@@ -39,9 +39,6 @@ pub(crate) use status::Cause;
 pub use time::Span;
 pub(crate) use time::{Changes, Length, NOTABLE_US, RunTimes, ms, since_ms};
 
-/// A later time comes from a damaged log, and sums with it could overflow.
-const LATEST_US: u64 = 1 << 60;
-
 #[derive(Debug)]
 pub(crate) struct History<'t> {
     pub(crate) trace: &'t Trace,
@@ -104,15 +101,12 @@ impl<'t> History<'t> {
 
     fn read_log(&mut self) {
         let mut refusals = Refusals::of(self.trace);
-        for (index, record) in self.trace.records.iter().enumerate() {
+        for (index, record) in self.trace.ordered_records() {
             let code = if let Event::Operation(operation) = &record.event {
                 refusals.take(operation)
             } else {
                 None
             };
-            if !(self.model.now_us()..LATEST_US).contains(&record.at_us) {
-                continue;
-            }
             self.times.observe(record);
             if self.part.includes(&record.event) {
                 self.clients.observe(record, code);

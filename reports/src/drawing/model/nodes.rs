@@ -106,7 +106,7 @@ pub(super) fn nodes(history: &History<'_>, names: &NodeLookup<'_>, run: Span) ->
         .zip(0..)
         .map(|(info, node)| Builder::new(info, node))
         .collect();
-    for record in &trace.records {
+    for (_, record) in trace.ordered_records() {
         if let Event::Node { node, fact } = &record.event {
             if let Some(builder) = builders.get_mut(usize::from(*node)) {
                 builder.fact(names, record.at_us, fact);
