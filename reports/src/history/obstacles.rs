@@ -102,7 +102,9 @@ impl History<'_> {
                 .filter(|moved| moved.at_us <= span.from_us);
             let moved = before.rfind(|moved| moved.from == Some(absence.node));
             let moved = moved.and_then(|moved| Some(Obstacle::Migrated(moved.replica, moved.to?)));
-            return moved.or(Some(Obstacle::NoReplica));
+            let wiped = self.wiped_replicas(absence.node, span.from_us);
+            let left = (!wiped.is_empty()).then_some(Obstacle::ReplicasLeft(wiped));
+            return moved.or(left).or(Some(Obstacle::NoReplica));
         }
         // Without a FAIL mark, no replica would have tried.
         if !log.fail_marks.during(absence.node, span).is_empty()
@@ -161,6 +163,24 @@ impl History<'_> {
                 is_early.then_some(Obstacle::NotAsked)
             }
         }
+    }
+
+    /// Those that followed a master until they lost their `nodes.conf`, before this time.
+    fn wiped_replicas(&self, master: NodeNumber, until_us: u64) -> Vec<NodeNumber> {
+        let all = (0..).zip(&self.trace.header.nodes);
+        let wiped = all.filter(|(node, info)| {
+            let before = self
+                .nodes
+                .absences_during(*node, Span::new(0, until_us))
+                .iter();
+            before
+                .filter(|absence| absence.is_displaced)
+                .any(|absence| {
+                    let followed = self.elections.followed.until(*node, absence.span.from_us);
+                    followed.last().map_or(info.replica_of, |(_, own)| *own) == Some(master)
+                })
+        });
+        wiped.map(|(node, _)| node).collect()
     }
 
     /// If the quorum and all replicas were there at the end, and no replica would ever have asked for votes.

@@ -158,6 +158,10 @@ impl<'a> Log<'a> {
 
     /// The end of the absence of a master. The end of its fault says when one that was cut off is back.
     pub(super) fn comeback(&self, absence: &Absence) -> Option<Moment> {
+        // One that has lost its id before still counts as a voter, but owns no slot.
+        if absence.slots.is_empty() {
+            return None;
+        }
         let index = self.change(absence.node, absence.span.to_us)?;
         Some(self.of_master(
             index,
