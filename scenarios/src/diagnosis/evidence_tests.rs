@@ -514,3 +514,29 @@ fn only_the_master_can_rule_out_a_replica_that_all_nodes_have_forgotten() {
         "a replica runs that the list lacks",
     );
 }
+
+#[test]
+fn two_masters_of_the_same_slots_in_a_cluster_check_are_named_and_give_a_valid_drill() {
+    let master = |number: u8, slots: &str| {
+        format!(
+            "M: {} 192.0.2.{number}:6379\n   slots:[{slots}] (8192 slots) master\n",
+            id(number)
+        )
+    };
+    let text = [
+        master(1, "0-8191"),
+        master(2, "8192-16383"),
+        master(3, "0-8191"),
+    ]
+    .concat();
+    let examined = cluster(&text).examine("imported", &[]).unwrap();
+    let mut titles = examined
+        .diagnosis
+        .warnings
+        .iter()
+        .map(|found| found.title.in_drill());
+    assert!(
+        titles.any(|title| title.contains("each say that they are the master of the same slots"))
+    );
+    crate::Drill::parse(&examined.drill.text).unwrap();
+}

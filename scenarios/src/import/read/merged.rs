@@ -80,8 +80,13 @@ fn epoch_as_owner(node: &SavedNode) -> u64 {
 fn two_masters(views: &[View]) -> Option<Doubt> {
     let mut observers = BTreeSet::new();
     let newest = views.iter().filter(|view| observers.insert(view.myself));
+    overlap(newest.filter_map(|view| view.nodes.iter().find(|node| is_myself(node))))
+}
+
+/// Each line is what a node says about itself.
+fn overlap<'a>(lines: impl Iterator<Item = &'a SavedNode>) -> Option<Doubt> {
     let mut owners = FxHashMap::default();
-    for node in newest.filter_map(|view| view.nodes.iter().find(|node| is_myself(node))) {
+    for node in lines {
         if let Some(other) = node.slots.iter().find_map(|slot| owners.insert(slot, node)) {
             return Some(Doubt::TwoMasters([other, node].map(node_line::shown)));
         }
@@ -167,8 +172,15 @@ pub(crate) fn last(nodes: Vec<SavedNode>) -> NodeList {
     let differs = earlier
         .iter()
         .any(|list| roles(list) != roles(&last) || slots(list) != slots(&last));
-    let doubt = differs.then_some(Doubt::SeveralLists(earlier.len() + 1));
-    NodeList::new(last, doubt.into_iter().collect(), false)
+    let mut doubts = Vec::from_iter(differs.then_some(Doubt::SeveralLists(earlier.len() + 1)));
+    // `redis-cli --cluster check` prints the slots that each node claims itself.
+    if let Some(doubt) = overlap(last.iter()) {
+        doubts.push(doubt);
+        let mut nodes = last.iter().map(|node| (node.id, node.clone())).collect();
+        assign_slots(&mut nodes, &last.iter().collect::<Vec<_>>());
+        last = nodes.into_values().collect();
+    }
+    NodeList::new(last, doubts, false)
 }
 
 fn of_one_moment(views: &[&View]) -> IndexMap<NodeId, SavedNode> {
