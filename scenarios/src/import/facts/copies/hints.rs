@@ -10,7 +10,8 @@ use super::{Place, Seen, ShardCopy};
 const SAME_WRITE_S: u64 = 1;
 
 /// Two files with the same writes differ by a `SELECT` for each start.
-const SAME_SIZE_BYTES: u64 = 100;
+const SELECT_BYTES: u64 = b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n".len() as u64;
+const MOST_STARTS: u64 = 4;
 
 /// The nodes hear of two peers that end together at slightly different times.
 const SAME_END_MS: u64 = 3000;
@@ -86,8 +87,10 @@ impl Pair<'_> {
             .zip(self.theirs.appended.as_ref())?;
         let (own_base, other_base) = ours.base.as_ref().zip(theirs.base.as_ref())?;
         let is_comparable = own_base.keys == 0 || own_base.saved_s <= other_base.saved_s;
-        let own_bytes = ours.command_bytes.saturating_add(SAME_SIZE_BYTES);
-        is_comparable.then_some(own_bytes < theirs.command_bytes)
+        let lacking = theirs.command_bytes.saturating_sub(ours.command_bytes);
+        let are_selects =
+            lacking.is_multiple_of(SELECT_BYTES) && lacking <= MOST_STARTS * SELECT_BYTES;
+        is_comparable.then_some(!are_selects)
     }
 
     /// For a file beside one that has changed after the end of the master, and whose time thus says nothing.
