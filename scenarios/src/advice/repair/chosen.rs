@@ -196,6 +196,10 @@ impl<'a> Chosen<'a> {
         let copies = shard.copies.iter();
         let empty = copies.filter(|copy| copy.seen().is_some() && copy.is_empty());
         let find = |node: usize| self.in_layout(layout, node);
+        let mut rivals: Vec<usize> = rivals.filter_map(find).collect();
+        if shard.replaces_running_master() {
+            rivals.extend(self.spare_replicas(layout));
+        }
         Some(Restore {
             master: find(shard.master)?,
             fate: self.fate(shard),
@@ -209,8 +213,33 @@ impl<'a> Chosen<'a> {
                 .collect(),
             empty: empty.filter_map(|copy| find(copy.node)).collect(),
             contained: contained.collect(),
-            rivals: rivals.filter_map(find).collect(),
+            rivals,
         })
+    }
+
+    /// A master that runs without replicas attracts these, and they take over when we stop it. Of each shard, only the one
+    /// with the lowest id migrates, so that shard keeps a replica that can take over.
+    fn spare_replicas(&self, layout: &Layout) -> Vec<usize> {
+        let at_stake = self
+            .shards
+            .iter()
+            .filter_map(|(shard, _)| self.in_layout(layout, shard.master));
+        let at_stake: Vec<usize> = at_stake.collect();
+        let others = layout
+            .masters()
+            .into_iter()
+            .filter(|master| !at_stake.contains(master));
+        let spares = others.filter_map(|master| {
+            let replicas = layout.running_replicas_of(master);
+            let first = *replicas
+                .iter()
+                .min_by_key(|node| layout.nodes()[**node].id)?;
+            let config = layout.scenario.config_of(first);
+            let may_migrate = config.cluster_allow_replica_migration
+                && replicas.len() > config.cluster_migration_barrier.max(1) as usize;
+            (may_migrate && !config.cluster_replica_no_failover).then_some(first)
+        });
+        spares.collect()
     }
 
     fn fate(&self, shard: &Shard) -> Fate {

@@ -362,8 +362,7 @@ fn way(
     // The search lets the cluster settle after each start, so a replica could leave before its promotion. A script does not wait.
     let starts_replica = chosen.heirs().any(|copy| !copy.runs() && !copy.is_master());
     let pinned = starts_replica.then(|| layout.with_setting(None, MIGRATION, "no").ok());
-    let layout = pinned.flatten().unwrap_or(layout);
-    let Ok(as_it_is) = AsItIs::run(&layout) else {
+    let Ok(as_it_is) = AsItIs::run(pinned.flatten().as_ref().unwrap_or(&layout)) else {
         return Way::default();
     };
     if !as_it_is.needs_copies() {

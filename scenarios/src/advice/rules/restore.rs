@@ -3,6 +3,7 @@
 //! The other stopped nodes of the shard are held until the end. A start of theirs adds nothing to the repair, and could
 //! overwrite a copy.
 
+use indexmap::IndexSet;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use tiny_sort::stable::sort_by_key;
 
@@ -440,7 +441,8 @@ fn rivals<'a>(layout: &'a Layout, restores: &[Restore]) -> Vec<&'a str> {
         return Vec::new();
     }
     let rivals = restores.iter().flat_map(|restore| &restore.rivals);
-    rivals.map(|node| layout.name(*node)).collect()
+    let names: IndexSet<&str> = rivals.map(|node| layout.name(*node)).collect();
+    names.into_iter().collect()
 }
 
 fn bar(value: &str) -> Act {
