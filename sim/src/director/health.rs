@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
+use redrill_node::formats::rdb::Version;
 use redrill_node::{NodeFlags, NodeId, ReplicationId, SLOT_BYTES, SlotSet};
 use rustc_hash::FxBuildHasher;
 
@@ -14,6 +15,7 @@ use super::unhealthy::{NodeNames, Symptom, Unhealthy};
 use crate::director::world::World;
 use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{Event, NodeNumber};
+use crate::scenario::Scenario;
 
 /// What all nodes must know about a peer.
 #[derive(Clone, Debug)]
@@ -46,6 +48,17 @@ pub(super) fn members(
     Vec::from_iter(others.into_iter().find(has_all))
 }
 
+/// The replicas that are too old for the snapshots of their masters.
+pub(super) fn too_old_replicas(scenario: &Scenario) -> Vec<NodeNumber> {
+    let nodes = (0..).zip(&scenario.cluster.nodes);
+    let too_old = nodes.filter(|(node, spec): &(NodeNumber, _)| {
+        let own = scenario.engine_of((*node).into());
+        spec.replica_of
+            .is_some_and(|master| !Version::fits(scenario.engine_of(master), own))
+    });
+    too_old.map(|(node, _)| node).collect()
+}
+
 /// Returns the first problem that is found; `None` if the cluster is healthy. Healthy means: all
 /// nodes run, know each other, agree on roles and slots, suspect no node, report `cluster_state:ok`,
 /// and all replicas are in sync. Ids without a process and without slots do no harm: they are in the tables until an
@@ -54,13 +67,15 @@ pub(super) fn find_problem(
     world: &dyn World,
     members: &[NodeNumber],
     assigned: &SlotSet,
+    cannot_sync: &[NodeNumber],
 ) -> Option<Unhealthy> {
     let id = |&node| world.status(node, |status| status.myself().id);
     let ids: Ids = members.iter().filter_map(id).collect();
     let mut reference = Reference::default();
     for &node in members {
         let found = world.status(node, |status| {
-            problem_of_node(status, members.len(), &ids, &mut reference)
+            let must_sync = !cannot_sync.contains(&node);
+            problem_of_node(status, members.len(), &ids, must_sync, &mut reference)
         });
         if let Some(symptom) = found.unwrap_or(Some(Symptom::Down)) {
             return Some(Unhealthy::Node(node, symptom));
@@ -156,6 +171,7 @@ fn problem_of_node(
     status: &dyn NodeStatus,
     nodes: usize,
     ids: &Ids,
+    must_sync: bool,
     reference: &mut Reference,
 ) -> Option<Symptom> {
     let (mut count, mut differs, is_first) = (0, None, reference.is_empty());
@@ -191,7 +207,7 @@ fn problem_of_node(
     if !info.state_ok {
         return Some(Symptom::StateFail);
     }
-    if !status.myself().is_master() && !info.in_sync {
+    if must_sync && !status.myself().is_master() && !info.in_sync {
         return Some(match info.is_refused {
             Some(true) => Symptom::PasswordRefused,
             Some(false) | None => Symptom::OutOfSync,

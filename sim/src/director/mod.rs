@@ -699,7 +699,13 @@ impl Director<'_> {
 
     /// Why the cluster is not healthy; `None` if it is.
     pub(crate) fn find_problem(&self, world: &dyn World) -> Option<unhealthy::Unhealthy> {
-        health::find_problem(world, &self.members(world), &self.assigned)
+        // A real cluster can have them, so its drill must form.
+        let cannot_sync = if self.phase == Phase::Form {
+            health::too_old_replicas(self.scenario)
+        } else {
+            Vec::new()
+        };
+        health::find_problem(world, &self.members(world), &self.assigned, &cannot_sync)
     }
 
     fn members(&self, world: &dyn World) -> Vec<NodeNumber> {
