@@ -42,6 +42,7 @@ pub(crate) enum Unless {
     UnlistedReplica,
     ItPasses,
     NodesRun,
+    NodesMeet,
 }
 
 impl Unless {
@@ -57,6 +58,7 @@ impl Unless {
             Self::UnlistedReplica => "a replica runs that the list lacks",
             Self::ItPasses => "this lasts only a moment",
             Self::NodesRun => "its nodes do run",
+            Self::NodesMeet => "nodes that have just started find each other",
         }
     }
 }

@@ -28,6 +28,9 @@ const FACTOR: &str = "cluster-replica-validity-factor";
 /// A list and an `INFO` are not of the same moment, and a ping goes out some time after a failure, ms.
 const NOISE_MS: u64 = 60_000;
 
+/// Nodes that start together find each other within this time, if they do.
+const REJOINS_WITHIN_S: u64 = 3;
+
 pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
     let state = &imported.state;
     let is_early = state.lost_owners().all(|master| {
@@ -109,8 +112,18 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
     let has_asked_a_master =
         known.asked.is_some() && state.owners().any(|node| !nodes[node].is_lost);
     // The other nodes hear of it again from a replica that still knows it.
-    let may_return =
-        is_forgotten(&nodes[master], nodes, known) && !state.candidates(master).is_empty();
+    // It may also be the node with which one has begun a handshake.
+    let has_handshake = known
+        .nodes
+        .iter()
+        .any(|node| node.flags.contains(NodeFlags::HANDSHAKE));
+    let may_return = is_forgotten(&nodes[master], nodes, known)
+        && (has_handshake || !state.candidates(master).is_empty());
+    let mut uptimes_s = known
+        .answers
+        .values()
+        .filter_map(|answers| answers.field("uptime_in_seconds")?.parse::<u64>().ok());
+    let has_new_process = uptimes_s.any(|seconds| seconds <= REJOINS_WITHIN_S);
     let mut replicas = state.replicas_of(master).map(|replica| &nodes[replica]);
     let may_have_replica = replicas.any(|named| named.is_lost && is_doubtful(named));
     let all = [
@@ -136,6 +149,10 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
         (
             may_return && state.quorum().is_ok_and(Quorum::is_met),
             Unless::Gossip,
+        ),
+        (
+            has_new_process && imported.lost_masters().any(is_doubtful),
+            Unless::NodesMeet,
         ),
     ];
     all.into_iter()
