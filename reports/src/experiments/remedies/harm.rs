@@ -79,6 +79,12 @@ impl Harm {
         self.of(run).value >= self.least()
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn differs(self, one: &RunSummary, other: &RunSummary) -> bool {
+        (self.of(one).value - self.of(other).value).abs() >= self.least()
+    }
+
     /// Whether there is something for `--what-helps` to reduce.
     #[doc(hidden)]
     #[must_use]

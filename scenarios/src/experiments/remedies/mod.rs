@@ -35,7 +35,8 @@ use crate::run::RunDrillError;
 const MOST_SHOWN: usize = 4;
 
 /// We add fresh seeds up to each of these numbers, until the best change is certain.
-const FRESH_SEEDS: [u64; 3] = [10, 30, 80];
+const FRESH_SEEDS: [u64; 3] = [10, 30, MOST_FRESH_SEEDS];
+const MOST_FRESH_SEEDS: u64 = 80;
 
 /// Of two alternatives, the milder is shown unless the other has a score that is this much higher.
 const CLEARLY_BETTER: f64 = 0.5;
@@ -103,10 +104,11 @@ impl Drill {
             "trying {}",
             counted(found.tried.len() as u64, "change")
         ));
-        search.run(&worst)?;
+        let last = runs.iter().map(|run| run.seed).fold(0, u64::max);
+        let first_fresh = (last % (1 << 62) + 1).next_multiple_of(1000);
+        search.screen(&worst, first_fresh + MOST_FRESH_SEEDS)?;
         if !search.variants.is_empty() {
-            let last = runs.iter().map(|run| run.seed).fold(0, u64::max);
-            found.seeds = search.confirm((last % (1 << 62) + 1).next_multiple_of(1000))?;
+            found.seeds = search.confirm(first_fresh)?;
             found.as_it_is = Harm::means(&search.before.summaries);
             search.add_remedies(&mut found)?;
             if found.remedies.is_empty() && found.not_advised.is_empty() {
@@ -168,7 +170,31 @@ impl Search<'_> {
             .collect()
     }
 
-    /// Gives all drills the runs that they lack of these seeds, and drops the variants that do not help.
+    /// Drops the variants that do not help. One lost election can spoil a run, so those that have made any difference get
+    /// another seed.
+    fn screen(&mut self, worst: &[u64], other: u64) -> Result<(), NoAnswer> {
+        self.run(worst)?;
+        self.variants.retain_mut(|variant| {
+            variant.may_help(&self.before) || variant.makes_a_difference(&self.before)
+        });
+        if self.variants.iter().all(Variant::has_hopes) {
+            return Ok(());
+        }
+        self.forget_runs();
+        self.run(&[other])?;
+        self.variants
+            .retain_mut(|variant| variant.has_hopes() || variant.may_help(&self.before));
+        Ok(())
+    }
+
+    fn forget_runs(&mut self) {
+        self.before = Runs::default();
+        for variant in &mut self.variants {
+            variant.runs = Runs::default();
+        }
+    }
+
+    /// Gives all drills the runs that they lack of these seeds.
     fn run(&mut self, seeds: &[u64]) -> Result<(), NoAnswer> {
         let variants = self
             .variants
@@ -187,23 +213,20 @@ impl Search<'_> {
             all[index].1.summaries.push(summary);
             all[index].1.hits.push(hits);
         }
-        self.variants
-            .retain_mut(|variant| variant.may_help(&self.before));
         Ok(())
     }
 
     /// Returns the seeds that have run.
     fn confirm(&mut self, first: u64) -> Result<Range<u64>, NoAnswer> {
-        self.before = Runs::default();
-        for variant in &mut self.variants {
-            variant.runs = Runs::default();
-        }
+        self.forget_runs();
         let mut seeds = first..first;
         for count in FRESH_SEEDS {
             seeds.end = first + count;
             let left = counted(self.variants.len() as u64, "change");
             (self.progress)(&format!("confirming {left} on {count} fresh seeds"));
             self.run(&seeds.clone().collect::<Vec<_>>())?;
+            self.variants
+                .retain_mut(|variant| variant.may_help(&self.before));
             let is_certain =
                 |variant: &Variant| !variant.certain_reductions(&self.before).is_empty();
             let best = self.variants.iter().max_by(|one, other| {

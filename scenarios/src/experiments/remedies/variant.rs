@@ -79,7 +79,17 @@ impl Variant {
             .retain(|harm| !before.summaries.iter().any(|run| harm.is_in(run)));
         let reduced: Vec<Harm> = self.reductions(before).map(|(harm, _)| harm).collect();
         self.hopes.extend(reduced);
-        !self.hopes.is_empty() && self.is_sound(before)
+        self.has_hopes() && self.is_sound(before)
+    }
+
+    pub(super) fn has_hopes(&self) -> bool {
+        !self.hopes.is_empty()
+    }
+
+    pub(super) fn makes_a_difference(&self, before: &Runs) -> bool {
+        let mut pairs = before.summaries.iter().zip(&self.runs.summaries);
+        self.is_sound(before)
+            && pairs.any(|(old, new)| Harm::ALL.iter().any(|harm| harm.differs(old, new)))
     }
 
     /// Whether it meets the same faults, and breaks nothing that worked.
