@@ -1,6 +1,7 @@
 //! The overrides that make the faults of a drill shorter or longer.
 
 use redrill_sim::fault::syntax::{Lasts, Syntax};
+use tiny_sort::stable::sort_by_key;
 use toml::Value;
 
 use crate::advice::change::durations::seconds;
@@ -10,30 +11,53 @@ use crate::builder::Drill;
 struct Length {
     key: &'static str,
     us: u64,
-    /// The key has the sum of this and the length.
-    since_us: u64,
+    /// If the key has the time of its end: when it begins.
+    since_us: Option<u64>,
 }
 
-/// `None` if no step has a fixed length. A longer fault gets a longer drill.
+/// The ends of the faults that have become longer, each with how much later it is.
+#[derive(Default)]
+struct Delays(Vec<(u64, u64)>);
+
+impl Delays {
+    fn at(&self, us: u64) -> u64 {
+        let over = self.0.iter().filter(|(end_us, _)| *end_us <= us);
+        over.map(|(_, delay_us)| *delay_us).fold(0, u64::max)
+    }
+}
+
+/// `None` if no step has a fixed length. What follows a longer fault comes later, because an overlap would be another failure.
 pub(super) fn scaled(drill: &Drill, scale: fn(u64) -> u64) -> Option<Vec<String>> {
     let steps = drill.written_steps();
     let duration_us = drill.scenario().duration_us;
-    let (mut set, mut added_us) = (Vec::new(), 0);
-    for (index, step) in steps.iter().enumerate() {
+    let mut order = Vec::from_iter(0..steps.len());
+    sort_by_key(&mut order, |index| time_us(&steps[*index], "at"));
+    let (mut set, mut delays) = (Vec::new(), Delays::default());
+    for index in order {
+        let step = &steps[index];
+        let mut change = |key, us| set.push(format!("step.{}.{key}={}", index + 1, seconds(us)));
         let length = own_length(step)
             .or_else(|| since_crash(step, &steps[..index]))
             .or_else(|| until_end(step, duration_us));
-        let Some(Length { key, us, since_us }) = length else {
-            continue;
-        };
-        let time = seconds(since_us.saturating_add(scale(us)));
-        set.push(format!("step.{}.{key}={time}", index + 1));
-        added_us = scale(us).saturating_sub(us).max(added_us);
+        let since_us = length.as_ref().and_then(|length| length.since_us);
+        let from_us = since_us.or_else(|| time_us(step, "at"));
+        let delay_us = from_us.map_or(0, |us| delays.at(us));
+        if let (None, Some(at_us), 1..) = (since_us, from_us, delay_us) {
+            change("at", at_us.saturating_add(delay_us));
+        }
+        if let Some(Length { key, us, .. }) = length {
+            let offset_us = since_us.map_or(0, |us| us.saturating_add(delay_us));
+            change(key, offset_us.saturating_add(scale(us)));
+            let end_us = from_us.map_or(u64::MAX, |from_us| from_us.saturating_add(us));
+            let added_us = scale(us).saturating_sub(us);
+            delays.0.push((end_us, delay_us.saturating_add(added_us)));
+        }
     }
     if set.is_empty() {
         return None;
     }
-    set.push(format!("duration={}", seconds(duration_us + added_us)));
+    let duration_us = duration_us.saturating_add(delays.at(u64::MAX));
+    set.push(format!("duration={}", seconds(duration_us)));
     Some(set)
 }
 
@@ -42,7 +66,7 @@ fn own_length(step: &Value) -> Option<Length> {
         Some(Length {
             key,
             us: time_us(step, key)?,
-            since_us: 0,
+            since_us: None,
         })
     })
 }
@@ -57,7 +81,7 @@ fn since_crash(step: &Value, earlier: &[Value]) -> Option<Length> {
     Some(Length {
         key: "at",
         us: time_us(step, "at")?.checked_sub(since_us)?,
-        since_us,
+        since_us: Some(since_us),
     })
 }
 
@@ -74,7 +98,7 @@ fn until_end(step: &Value, duration_us: u64) -> Option<Length> {
     Some(Length {
         key: "for",
         us: duration_us.checked_sub(latest_us)?,
-        since_us: 0,
+        since_us: None,
     })
 }
 
@@ -82,4 +106,34 @@ fn until_end(step: &Value, duration_us: u64) -> Option<Length> {
 pub(super) fn time_us(step: &Value, key: &str) -> Option<u64> {
     let time = crate::drill::duration(step.get(key)?.as_str()?)?;
     u64::try_from(time.as_micros()).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn three_times(steps: &str) -> String {
+        let drill = Drill::parse(&format!("duration = '30s'\nstep = [{steps}]")).unwrap();
+        scaled(&drill, |us| us * 3).unwrap().join(" ")
+    }
+
+    #[test]
+    fn a_fault_that_follows_another_still_does_if_both_are_longer() {
+        assert_eq!(
+            three_times(
+                "{ at = '9s', stall = 'm2', for = '2s' }, { at = '1s', crash = 'r2' }, { at = '5s', restart = 'r2' }"
+            ),
+            "step.3.at=13s step.1.at=17s step.1.for=6s duration=42s"
+        );
+    }
+
+    #[test]
+    fn faults_that_overlap_keep_their_starts() {
+        assert_eq!(
+            three_times(
+                "{ at = '1s', stall = 'r2', for = '4s' }, { at = '2s', stall = 'm2', for = '2s' }"
+            ),
+            "step.1.for=12s step.2.for=6s duration=38s"
+        );
+    }
 }
