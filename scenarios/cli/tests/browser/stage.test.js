@@ -41,6 +41,7 @@ inLab("a client that is cut off shows, although no shard is down", drill('at = "
     return [await lab.page.locator(".writes .fails").count(), await lab.page.locator(".status").first().textContent()];
   };
   assert.deepEqual([await seen(1), await seen(4), await seen(9)], [[0, "takes writes"], [3, "c1 cannot write"], [0, "takes writes"]]);
+  assert.deepEqual(await seen(5.9), [3, "c1 cannot write"]);
 });
 
 inLab("a cut is a wall, an outline or a mark", drill(), async (lab) => {

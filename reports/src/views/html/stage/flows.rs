@@ -74,7 +74,7 @@ impl Flows {
             };
             let first_border = |from_us: u64| {
                 let border = borders[row].range(from_us..).next();
-                *border.filter(|us| **us <= record.at_us).unwrap_or(&from_us)
+                border.copied().filter(|us| *us <= record.at_us)
             };
             let early_us = issued_us.saturating_sub(EARLY_US);
             let before = latest.get(&(client, row));
@@ -83,9 +83,15 @@ impl Flows {
                 Some(before) if before.issued_us > issued_us => continue,
                 Some(before) if before.node == node => before.changed_us,
                 Some(before) => {
-                    first_border(early_us.max(before.issued_us + 1)).max(before.changed_us)
+                    let from_us = early_us.max(before.issued_us + 1);
+                    // A write that was sent into a partition gets through when that is over.
+                    let recovers = before.node.is_none();
+                    let otherwise_us = if recovers { record.at_us } else { from_us };
+                    first_border(from_us)
+                        .unwrap_or(otherwise_us)
+                        .max(before.changed_us)
                 }
-                None => first_border(early_us),
+                None => first_border(early_us).unwrap_or(early_us),
             };
             if before.is_none_or(|before| before.node != node) {
                 changes.push(Change {
