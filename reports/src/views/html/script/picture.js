@@ -46,7 +46,7 @@ export class Picture {
     this.#hooks = hooks;
     this.#onObserver = onObserver;
     const box = find("picture", HTMLElement);
-    box.addEventListener("keydown", (event) => {
+    addEventListener("keydown", (event) => {
       if (event.key === "Escape") this.select({ nodes: [], clients: [] });
     });
     box.addEventListener("click", (event) => {
