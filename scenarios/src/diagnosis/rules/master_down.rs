@@ -17,6 +17,7 @@ use redrill_sim::succession::Refusal;
 
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::some_of;
+use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
 use crate::import::facts::lost_nodes::{is_forgotten, is_loading, is_long_silent, silent_ms};
@@ -147,7 +148,8 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
             Unless::StartEnds,
         ),
         (
-            may_return && state.quorum().is_ok_and(Quorum::is_met),
+            may_return && state.quorum().is_ok_and(Quorum::is_met)
+                || has_forgotten_a_voter(imported, master),
             Unless::Gossip,
         ),
         (
@@ -158,6 +160,19 @@ pub(super) fn exceptions(imported: &Imported<'_>, master: usize) -> Vec<Unless> 
     all.into_iter()
         .filter_map(|(holds, unless)| holds.then_some(unless))
         .collect()
+}
+
+/// Whether a replica of this master lacks a running master that other nodes still know.
+fn has_forgotten_a_voter(imported: &Imported<'_>, master: usize) -> bool {
+    let state = &imported.state;
+    imported.disagreements.iter().any(|found| {
+        found.mistake == Mistake::Unknown
+            && !found.is_unanimous
+            && state
+                .replicas_of(master)
+                .any(|replica| found.observers.contains(&replica))
+            && state.owners().any(|voter| found.subjects.contains(&voter))
+    })
 }
 
 /// Such as `m1 and m2 are`.
