@@ -412,6 +412,50 @@ fn another_placement_is_tried_for_a_lost_zone_but_not_for_a_named_master() {
 }
 
 #[test]
+fn one_lost_election_does_not_rule_out_a_lower_timeout() {
+    let zone = drill(
+        "cluster.masters = 9\ncluster.zones = ['a', 'b', 'c']\nstep = [{ at = '1s', crash = 'zone:a' }]",
+    );
+    let zone = zone.set("workload.clients=[]").unwrap();
+    let outage_ms = |drill: Drill| {
+        Harm::OutageMs
+            .of(&drill.simulate(&|_| ()).unwrap().summary.runs[0])
+            .value
+    };
+    let lower = zone
+        .clone()
+        .set("config.cluster-node-timeout=1000")
+        .unwrap();
+    let is_unlucky =
+        |seed: &u64| outage_ms(lower.clone().seed(*seed)) > outage_ms(zone.clone().seed(*seed));
+    let seed = (0..200)
+        .find(is_unlucky)
+        .expect("some run loses an election");
+    let found = zone.seed(seed).what_helps().unwrap();
+    assert_eq!(titles(&found)[0], "cluster-node-timeout 1000", "{found}");
+}
+
+#[test]
+fn the_story_of_a_zone_ends_although_the_other_shards_have_stopped_twice() {
+    let zone = drill(
+        "cluster.masters = 15\ncluster.zones = ['a', 'b', 'c']\nstep = [{ at = '1s', crash = 'zone:a' }]",
+    );
+    let zone = zone.set("workload.clients=[]").unwrap();
+    let zone = zone
+        .set("config.cluster-node-timeout=15000")
+        .unwrap()
+        .set("duration=90s")
+        .unwrap();
+    for seed in [17, 26, 34] {
+        let text = told(&zone.clone().seed(seed));
+        assert!(
+            text.contains("All shards serve again."),
+            "seed {seed}: {text}"
+        );
+    }
+}
+
+#[test]
 fn no_remedy_and_no_harm_are_two_answers() {
     let answer = |keys| {
         drill(keys)

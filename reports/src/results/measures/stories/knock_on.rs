@@ -79,11 +79,11 @@ impl<'a> Group<'a> {
         let Some(last) = all.max_by_key(|outage| outage.span.to_us) else {
             return Vec::new();
         };
-        // The FAIL mark of another master of the group can stop the others again for a moment.
+        // The FAIL mark of another master of the group can stop the others again.
         let goes_on = |other: &&Outage| {
             other.is_knock_on()
                 && other.span.from_us < last.span.to_us + AT_ONCE_US
-                && other.length.us < NOTABLE_US
+                && (other.length.us < NOTABLE_US || own.iter().any(|outage| outage.covers(other)))
         };
         let following = self
             .history
