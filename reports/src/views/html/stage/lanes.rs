@@ -320,7 +320,7 @@ fn look(outage: &Outage, span: Span) -> (Look, &'static str) {
     };
     match cause {
         Cause::NoQuorum => (Look::Stopped, "CLUSTERDOWN: no majority"),
-        Cause::NoCoverage => (Look::Stopped, "CLUSTERDOWN: sees a failed shard"),
+        Cause::NoCoverage => (Look::Stopped, "CLUSTERDOWN: slots are down"),
         Cause::Dead => (Look::Down, "master is down"),
         Cause::Stalled(_) => (Look::Down, "master is paused"),
         Cause::Unreachable | Cause::CutOff => (Look::Down, "master is cut off"),
