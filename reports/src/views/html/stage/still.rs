@@ -124,7 +124,8 @@ impl Card<'_> {
         let node = self.node;
         let name = self.names.of(&node.name);
         let (class, role) = match (node.shard, node.is_master) {
-            (None, _) => ("empty", "no shard"),
+            (None, true) => ("master", "master, no slots"),
+            (None, false) => ("empty", "no shard"),
             (Some(_), true) => ("master", "master"),
             (Some(_), false) => ("replica", "replica"),
         };
