@@ -21,7 +21,21 @@ pub(crate) struct Example {
     fits: fn(&Case) -> bool,
 }
 
-pub(crate) const EXAMPLES: [Example; 12] = [
+pub(crate) const EXAMPLES: [Example; 13] = [
+    Example {
+        what: "a master has no slots",
+        seed: 930_159,
+        command: "incident",
+        question: Question::Page,
+        damage: Damage::LinkDown(Length::BeyondValidity),
+        evidence: Evidence::All,
+        settings: &[
+            MIN_REPLICAS,
+            ("cluster-replica-no-failover", "yes"),
+            ("save", "3600 1"),
+        ],
+        fits: |case| case.design.build == Build::MasterWithoutSlots,
+    },
     Example {
         what: "a healthy cluster has the default settings",
         seed: 57,
@@ -158,8 +172,8 @@ impl Example {
     fn is_drawn_by(&self, seed: u64) -> bool {
         let case = Case::draw(seed);
         let design = &case.design;
-        let is_small =
-            design.shards.len() == 3 && design.node_count == 6 && design.timeout_ms <= 2000;
+        let in_shards = design.node_count - usize::from(design.build == Build::MasterWithoutSlots);
+        let is_small = design.shards.len() == 3 && in_shards == 6 && design.timeout_ms <= 2000;
         is_small
             && case.damage == self.damage
             && case.evidence == self.evidence
