@@ -40,18 +40,29 @@ pub(super) fn scaled(drill: &Drill, scale: fn(u64) -> u64) -> Option<Vec<String>
             .or_else(|| since_crash(step, &steps[..index]))
             .or_else(|| until_end(step, duration_us));
         let since_us = length.as_ref().and_then(|length| length.since_us);
+        // A step without a fixed time is not moved, and delays only the end of the drill.
         let from_us = since_us.or_else(|| time_us(step, "at"));
-        let delay_us = from_us.map_or(0, |us| delays.at(us));
-        if let (None, Some(at_us), 1..) = (since_us, from_us, delay_us) {
+        let delay_us = match from_us {
+            Some(from_us) => delays.at(from_us),
+            None => 0,
+        };
+        if since_us.is_none()
+            && delay_us > 0
+            && let Some(at_us) = from_us
+        {
             change("at", at_us.saturating_add(delay_us));
         }
-        if let Some(Length { key, us, .. }) = length {
-            let offset_us = since_us.map_or(0, |us| us.saturating_add(delay_us));
-            change(key, offset_us.saturating_add(scale(us)));
-            let end_us = from_us.map_or(u64::MAX, |from_us| from_us.saturating_add(us));
-            let added_us = scale(us).saturating_sub(us);
-            delays.0.push((end_us, delay_us.saturating_add(added_us)));
-        }
+        let Some(Length { key, us, .. }) = length else {
+            continue;
+        };
+        let value_us = match since_us {
+            Some(since_us) => since_us.saturating_add(delay_us).saturating_add(scale(us)),
+            None => scale(us),
+        };
+        change(key, value_us);
+        let end_us = from_us.map_or(u64::MAX, |from_us| from_us.saturating_add(us));
+        let added_us = scale(us).saturating_sub(us);
+        delays.0.push((end_us, delay_us.saturating_add(added_us)));
     }
     if set.is_empty() {
         return None;
