@@ -142,7 +142,7 @@ impl Hazard {
             (first, second)
         };
         let mut state = healthy.without(lost.iter().copied());
-        // A master on neither side reaches both, and so reports nobody.
+        // A master on neither side still reaches the lost masters, so it does not count for their FAIL marks.
         let quorum = votes(voting);
         for node in voting {
             state.members[*node].seen.quorum = Some(quorum);

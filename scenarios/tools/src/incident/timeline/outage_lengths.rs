@@ -116,6 +116,7 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
         }
     }
     if let Some(mark) = absence.mark() {
+        // This is a lower bound, so an unknown timeout adds nothing to it.
         let silent_ms = timeout_ms.unwrap_or(0);
         // The reports behind the mark can be from its time as a replica.
         let mut silent = nodes[absence.who]
