@@ -3,6 +3,7 @@
 //! `REMEDY_SEEDS=0..300` chooses the drills. A single seed prints its answer.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -20,7 +21,8 @@ const REMEDIES: Generated<'_> = Generated {
 /// The search tries a third, and three times as long.
 const FACTORS: [f64; 2] = [0.6, 2.0];
 
-const SEEDS: std::ops::Range<u64> = 5000..5008;
+/// A loss in one run of five can make the first few look six times as bad, so all of them must show it too.
+const SEEDS: [Range<u64>; 2] = [5000..5008, 5000..5100];
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Verdict {
@@ -71,8 +73,8 @@ fn draw(seed: u64, factor: f64) -> String {
     )
 }
 
-fn lost(text: &str, changes: &[String]) -> f64 {
-    let drill = Drill::parse(text).unwrap().seeds(SEEDS).without_repairs();
+fn lost(text: &str, changes: &[String], seeds: Range<u64>) -> f64 {
+    let drill = Drill::parse(text).unwrap().seeds(seeds).without_repairs();
     // The search pins the duration of its own drill.
     let mut changes = changes
         .iter()
@@ -106,12 +108,15 @@ fn judge(seed: u64, prints: bool) -> Verdict {
     };
     let loses_more = FACTORS.into_iter().any(|factor| {
         let text = draw(seed, factor);
-        let [before, after] = [&[], &remedy.set[..]].map(|changes| lost(&text, changes));
-        if prints {
-            println!("{factor} times as long: {before} lost before, and {after} after");
-        }
-        // Both are means of a few runs.
-        after > 1.25 * before.max(stated(remedy)) + 1.0
+        SEEDS.into_iter().all(|seeds| {
+            let [before, after] =
+                [&[], &remedy.set[..]].map(|changes| lost(&text, changes, seeds.clone()));
+            if prints {
+                println!("{factor} times as long, {seeds:?}: {before} lost before, {after} after");
+            }
+            // Both are means of a few runs.
+            after > 1.25 * before.max(stated(remedy)) + 1.0
+        })
     });
     if loses_more {
         Verdict::LosesMore
@@ -122,7 +127,7 @@ fn judge(seed: u64, prints: bool) -> Verdict {
 
 #[test]
 fn a_remedy_loses_no_more_writes_than_it_says_with_other_lengths_of_the_fault() {
-    let seeds = REMEDIES.seeds([0]);
+    let seeds = REMEDIES.seeds([0, 3018]);
     let (mut by_verdict, mut results) = (BTreeMap::<Verdict, Vec<u64>>::new(), Vec::new());
     for &seed in &seeds {
         let verdict = judge(seed, seeds.len() == 1);
