@@ -154,6 +154,10 @@ pub(crate) fn contradiction(lines: &[Line]) -> Option<[Line; 2]> {
             continue;
         };
         let apart_ms = line.at_ms - before.at_ms;
+        // A line that was collected twice is left twice if one of the copies is cut.
+        if (apart_ms, before.role, before.said) == (0, line.role, line.said) {
+            continue;
+        }
         let has_two_roles = before.role != line.role && apart_ms < 20;
         let is_impossible = match once {
             // A replica of Valkey can win within milliseconds, and its warnings show nothing in between.

@@ -32,7 +32,7 @@ use super::codes;
 use super::rule_result::{Depth, Finding};
 use super::stall_causes::{INSTEAD_OF_SAVE, tuning_step};
 use crate::incident::read::processes::is_of_start;
-use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role};
+use crate::incident::read::{CONTAINER_PIDS, Hint, Line, Role, Topic};
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::clock_offsets::MESSAGE_MS;
 use crate::incident::timeline::lines_about_nodes::is_mark;
@@ -101,6 +101,11 @@ const RESTART_MS: i64 = 60_000;
 
 /// A master without a known id that is back later than this, ms, is not counted to an outage.
 const RETURNS_MS: i64 = 300_000;
+
+/// For so long, ms, a master keeps its cluster state fail after it reaches a majority again. Without the timeout, the most.
+fn rejoin_delay_ms(timeout_ms: Option<i64>) -> i64 {
+    timeout_ms.unwrap_or(i64::MAX).clamp(500, 5000)
+}
 
 fn is_replaced(line: &Line) -> bool {
     matches!(line.said, Said::Follows(_)) && line.role == Role::Master
@@ -256,19 +261,22 @@ impl Analysis {
         silence.suspect = self
             .suspect(&silence, burst, won)
             .filter(|_| silence.is_proved);
-        let (from, to) = match silence.suspect {
-            Some(Suspect::Process) => (silence.mark, Some(silence.woke)),
-            Some(Suspect::Network) => (silence.mark.or(silence.stop), Some(silence.woke)),
-            // A master that is back before the promotion learns of it at once. Its FAIL mark outlasts its silence.
-            None => {
-                let is_late =
-                    |woke: &Sign| won.is_some_and(|won| woke.at_ms() - won.at_ms() > BURST_MS);
-                (silence.mark, Some(silence.woke).filter(is_late))
-            }
+        let woke_ms = silence.woke.at_ms();
+        // A master that is back before the promotion learns of it at once. Its FAIL mark outlasts its silence.
+        let is_late = won.is_some_and(|won| woke_ms - won.at_ms() > BURST_MS);
+        let (from, to_ms) = match silence.suspect {
+            Some(Suspect::Process) => (silence.mark, Some(woke_ms)),
+            Some(Suspect::Network) if is_late => (silence.mark.or(silence.stop), Some(woke_ms)),
+            // Its cluster state was still fail, which outlasts the cut too.
+            Some(Suspect::Network) => (
+                silence.mark.or(silence.stop),
+                Some(woke_ms - rejoin_delay_ms(self.timeout.ms())),
+            ),
+            None => (silence.mark, is_late.then_some(woke_ms)),
         };
         silence.beyond_timeout_ms = from
-            .zip(to)
-            .map_or(0, |(from, to)| (to.at_ms() - from.at_ms()).max(0));
+            .zip(to_ms)
+            .map_or(0, |(from, to_ms)| (to_ms - from.at_ms()).max(0));
         silence
     }
 
@@ -331,13 +339,16 @@ impl Analysis {
         }) {
             return false;
         }
-        // A new process has no replica to lose, and its state is fail from the start.
+        // The state of a new process is fail from the start. It can have a replica again, but loses it only after its vote.
+        let mut on_waking = term
+            .iter()
+            .rev()
+            .skip_while(|line| line.at_ms < silence.woke.at_ms())
+            .take_while(|line| !refuses_successor(line, back));
         let remembers = silence
             .stop
             .is_some_and(|stop| stop.at_ms() >= silence.woke.at_ms())
-            || term.iter().any(|line| {
-                line.at_ms >= silence.woke.at_ms() && matches!(line.said, Said::ReplicaLost(_))
-            });
+            || on_waking.any(|line| matches!(line.said, Said::ReplicaLost(_)));
         let would_show_start = back.line.pid >= CONTAINER_PIDS
             || node
                 .lines
@@ -363,9 +374,7 @@ impl Analysis {
             });
             return (ran && is_related && self.is_alone_at(stop)).then_some(Suspect::Network);
         }
-        let mut lines = self.nodes[silence.back.who].lines.iter();
-        let would_show_stop =
-            lines.any(|line| matches!(line.said, Said::State { .. } | Said::SaveDone));
+        let would_show_stop = self.would_show_stop(silence.back);
         let before_ms = silence.before?.at_ms();
         let is_late = match silence.mark.zip(replaced_ms) {
             Some((mark, replaced_ms)) => {
@@ -383,6 +392,17 @@ impl Analysis {
             }
         };
         (would_show_stop && is_late).then_some(Suspect::Process)
+    }
+
+    /// Whether its log would show it if its cluster state had become fail before `back`.
+    fn would_show_stop(&self, back: Sign) -> bool {
+        let is_state = |line: &Line| matches!(line.said, Said::State { .. });
+        let node = &self.nodes[back.who];
+        let earlier = node.within(i64::MIN, back.at_ms() - BURST_MS).iter();
+        let mut since_last_state = earlier.rev().take_while(|line| !is_state(line));
+        let mut all = node.lines.iter();
+        all.any(|line| is_state(line) || line.said == Said::SaveDone)
+            && !since_last_state.any(|line| line.may_hide(Topic::State))
     }
 
     /// A master that has noticed its isolation was not blocked, and a short stall does not explain a long silence.

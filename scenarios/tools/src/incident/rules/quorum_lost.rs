@@ -121,6 +121,19 @@ impl Analysis {
         matches!(stop.line.said, Said::State { .. }) && (is_whole || self.says_minority(stop))
     }
 
+    /// Whether the others marked the writer FAIL at the time of this line, for which they needed a quorum.
+    fn is_marked_at(&self, stop: Sign) -> bool {
+        let (own, at_ms) = (self.nodes[stop.who].id, stop.at_ms());
+        let is_about_it = |line: &Line| match line.said {
+            Said::MarksFailed(id) | Said::HearsFailed { id, .. } => Some(id) == own,
+            _ => false,
+        };
+        !self
+            .nodes
+            .within(at_ms - APART_MS, at_ms + APART_MS, is_about_it)
+            .is_empty()
+    }
+
     /// Several masters were down at the time of this line, and no replica won while they were.
     fn too_few_masters(&self, symptom: Sign) -> Option<Finding> {
         let (at_ms, gone) = (symptom.at_ms(), self.gone(symptom.at_ms()));
@@ -137,6 +150,9 @@ impl Analysis {
             _ if Quorum::of(listed).without(count).is_met() => return None,
             _ if listed >= count => (format!(" of {listed}"), true),
             Said::Counts { .. } => (String::new(), true),
+            // A node that is missing itself reaches no majority, however many the others are.
+            _ if gone.iter().any(|it| it.0 == self.name(symptom.who)) => return None,
+            _ if self.is_marked_at(symptom) => return None,
             _ => (String::new(), self.shows_no_majority(symptom)),
         };
         let names = Vec::from_iter(gone.into_iter().map(|it| it.0));

@@ -30,6 +30,8 @@ pub(crate) struct Term {
     history: Option<History>,
     /// Whether the replica may still have the data of an earlier master.
     is_fresh: bool,
+    /// Whether the replica has closed the link itself, which it does to follow another address.
+    has_left: bool,
     /// The nodes that it had marked FAIL at its promotion.
     marked: Vec<Id>,
 }
@@ -129,16 +131,18 @@ impl Cutter {
                 self.term.id = Some(id);
             }
             Said::Connects(address) => {
-                let is_other = self
-                    .term
-                    .address
-                    .map_or(self.term.history.is_some(), |it| it != address);
+                let had_master = self.term.history.is_some() || self.term.has_left;
+                let is_other = self.term.address.map_or(had_master, |it| it != address);
                 if is_other {
                     self.cut(index, true);
                 }
                 self.term.address = Some(address);
                 let moved = self.moved.and_then(|it| moved_to(&it, line));
                 self.term.id = self.term.id.or(moved);
+            }
+            // It has no master for that moment, so the line has the role of one. A new id has begun the next term already.
+            Said::LinkLost if line.role == Role::Master => {
+                self.term.has_left = self.term.id.is_none()
             }
             Said::Copies { history, .. } | Said::Adopts(history) => {
                 self.term.history = Some(history)

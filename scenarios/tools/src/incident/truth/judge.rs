@@ -8,6 +8,7 @@ use redrill_sim::server_lines::words::Said;
 use super::damage::Given;
 use super::troubles::Trouble;
 use super::world::{Promotion, State, World};
+use crate::incident::read::processes::is_of_start;
 use crate::incident::rules::failover_without_crash::{Silence, Suspect};
 use crate::incident::rules::quorum_lost::NoQuorum;
 use crate::incident::timeline::analysis::Analysis;
@@ -293,8 +294,11 @@ impl Judge<'_> {
             .promotions
             .iter()
             .rfind(|promotion| promotion.old == node && promotion.at_ms <= back_ms);
-        let from_ms =
-            promotion.map_or(back_ms, |promotion| promotion.at_ms) - world.header.node_timeout_ms;
+        let replaced_ms = promotion.map_or(back_ms, |promotion| promotion.at_ms);
+        // The fault comes before the FAIL mark, and can be over before the election.
+        let marks = world.spans(node, |state| state.is_marked);
+        let mark = marks.iter().find(|it| (it.0..=it.1).contains(&replaced_ms));
+        let from_ms = mark.map_or(replaced_ms, |it| it.0) - world.header.node_timeout_ms;
         let has_fault = |state: State| match silence.suspect {
             Some(Suspect::Process) => state.is_paused,
             Some(Suspect::Network) => state.has_bad_link,
@@ -409,10 +413,17 @@ impl Judge<'_> {
 
     /// The longest time in which a master was in such a state, if it fits the start of a proof.
     fn longest_ms(&self, down: &Down, is_down: impl Fn(State) -> bool) -> Option<i64> {
-        let from_ms = self.true_ms(down.proof.from);
+        let node = self.real(down.absence.who)?;
+        let mut from_ms = self.true_ms(down.proof.from);
+        // A start alone says that it was down when its last process ended. It may have been replaced since then.
+        if down.proof.length_ms() == 0 && is_of_start(down.proof.from.line.said) {
+            let deaths = self.world.spans(node, |state| state.is_dead);
+            let last = deaths.iter().find(|it| (it.1 - from_ms).abs() <= SLACK_MS);
+            from_ms = last.map_or(from_ms, |it| it.0);
+        }
         // A node may hear of a failure when it is over.
         let may_be_late = is_mark(down.proof.from.line.said);
-        let spans = self.world.spans(self.real(down.absence.who)?, is_down);
+        let spans = self.world.spans(node, is_down);
         let fitting = spans
             .iter()
             .filter(|it| it.0 <= from_ms + SLACK_MS && (may_be_late || it.1 >= from_ms - SLACK_MS));

@@ -26,6 +26,21 @@ const INCIDENTS: Generated<'_> = Generated {
 /// The first seed in which a paused master is replaced.
 const PAUSED_MASTER: u64 = 18;
 
+/// Each of these has led to a false statement, with that damage.
+const ONCE_FALSE: [(u64, Damage); 11] = [
+    (930_011, Damage::Nothing),
+    (930_002, Damage::CutLines),
+    (930_087, Damage::CutLines),
+    (930_098, Damage::CutLines),
+    (930_098, Damage::NarrowScreen),
+    (930_003, Damage::SomeNodes),
+    (930_142, Damage::TimeWindow),
+    (930_192, Damage::TimeWindow),
+    (930_165, Damage::Several),
+    (930_130, Damage::OtherClocks),
+    (930_190, Damage::OtherClocks),
+];
+
 /// Applies each kind of damage so often to each run.
 fn tallies(worlds: impl Iterator<Item = World>, draws: u64) -> Vec<(Damage, Tally)> {
     let only = std::env::var("INCIDENT_DAMAGE").ok();
@@ -91,6 +106,19 @@ fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
             .all(|(found, least)| *found >= least);
         assert!(tally.failovers >= 4 && is_enough, "{damage:?}: {tally}");
     }
+}
+
+#[test]
+fn logs_that_once_led_to_a_false_statement_lead_to_none() {
+    if runs::lacks_server() {
+        return;
+    }
+    let mut tally = Tally::default();
+    for (seed, damage) in ONCE_FALSE {
+        let world = runs::world(seed, None).unwrap();
+        (0..5).for_each(|draw| tally.judge(&world, &damage.apply(&world, draw)));
+    }
+    assert!(tally.wrong.is_empty(), "{:#?}", tally.wrong);
 }
 
 /// `INCIDENT_SEEDS=0..400 INCIDENT_DRAWS=5 cargo t --lib many_incidents -- --ignored --nocapture`
