@@ -69,6 +69,7 @@ impl Analysis {
                 .unwrap_or_else(|| self.replica_data_too_old(obstacle)),
             Reason::TooFewVotes => self.too_few_votes(obstacle),
             Reason::Refused(_) => self.vote_refused(obstacle),
+            Reason::LateMark(_) => self.marked_late(obstacle),
         }
     }
 
@@ -78,6 +79,7 @@ impl Analysis {
             Reason::DataTooOld => self.old_data_in_words(obstacle),
             Reason::TooFewVotes => self.too_few_votes_in_words(obstacle),
             Reason::Refused(why) => self.vote_refused_in_words(obstacle, why),
+            Reason::LateMark(own) => self.marked_late_in_words(obstacle, own),
         }
     }
 }

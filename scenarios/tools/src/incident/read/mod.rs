@@ -112,6 +112,11 @@ impl Line {
         matches!(self.hint, Some(Hint::Cut(_)))
     }
 
+    /// Whether it is cut within its time, so that it may be as late as the next line.
+    pub(crate) fn lacks_time(&self) -> bool {
+        self.precision == Precision::NoTime
+    }
+
     /// Whether the line is cut, and may have been about this.
     pub(crate) fn may_hide(&self, topic: Topic) -> bool {
         matches!(self.hint, Some(Hint::Cut(hidden)) if hidden == topic || hidden == Topic::Anything)

@@ -1,7 +1,8 @@
 //! ## too-few-votes
 //!
 //! A replica asked for votes, and a majority of the masters did not grant them in time. It tries again after four
-//! node-timeouts, and at least 4 s. If a master has logged why it refused, the evidence has that reason.
+//! node-timeouts, and at least 4 s. If a master has logged why it refused, the evidence has that reason. A replica that misses the
+//! FAIL message asks only when a majority of the masters have reported its master to it.
 //!
 //! Otherwise, check that the replica reaches all masters on the cluster bus port. By default, that is the client port plus
 //! 10000.
@@ -17,17 +18,18 @@ use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::failover_obstacles::Obstacle;
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::APART_MS;
+use crate::incident::wording::names_and_times::length;
 
 /// The lines about one election are within this time, ms: twice the default node-timeout, and some more.
 const ELECTION_MS: i64 = 35_000;
 
+const CHECK_BUS: &str =
+    "Check that the replica and all masters reach each other on the cluster bus port";
+
 impl Analysis {
     pub(crate) fn too_few_votes(&self, obstacle: Obstacle) -> Diagnostic {
-        let check_bus = NextStep::new(
-            "Check that the replica and all masters reach each other on the cluster bus port",
-        );
         self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, "it got too few votes")
-            .next(check_bus)
+            .next(NextStep::new(CHECK_BUS))
     }
 
     pub(crate) fn too_few_votes_in_words(&self, obstacle: Obstacle) -> String {
@@ -52,6 +54,22 @@ impl Analysis {
             self.name(obstacle.replica),
             self.time(obstacle.sign),
             why.words()
+        )
+    }
+
+    pub(crate) fn marked_late(&self, obstacle: Obstacle) -> Diagnostic {
+        let why = "it marked its master FAIL late";
+        self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, why)
+            .next(NextStep::new(CHECK_BUS))
+    }
+
+    pub(crate) fn marked_late_in_words(&self, obstacle: Obstacle, own: Sign) -> String {
+        format!(
+            "{} could not ask for votes until {}, when it marked its master FAIL, {} after {}.",
+            self.name(obstacle.replica),
+            self.time(own),
+            length(own.at_ms() - obstacle.sign.at_ms()),
+            self.name(obstacle.sign.who)
         )
     }
 

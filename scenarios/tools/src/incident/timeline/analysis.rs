@@ -62,7 +62,7 @@ impl Analysis {
             .into_iter()
             .enumerate();
         let absences: Vec<Absence> = clues
-            .flat_map(|(who, clues)| node_absences::find(who, &clues))
+            .flat_map(|(who, clues)| node_absences::find(&nodes, who, &clues))
             .collect();
         let timeout = Timeout::new(known, &nodes, &absences);
         Self {

@@ -6,7 +6,7 @@ use tiny_sort::stable::sort_by_key;
 
 use super::analysis::Analysis;
 use super::clock_offsets::MESSAGE_MS;
-use super::node_absences::End;
+use super::node_absences::{Absence, End};
 use super::nodes::{Sign, Who};
 use super::outages::{APART_MS, Down, Episode};
 use crate::incident::read::{Line, Role};
@@ -27,6 +27,8 @@ pub(crate) enum Reason {
     TooFewVotes,
     /// The line is that of a voter.
     Refused(Refusal),
+    /// The line is the first FAIL mark of its master. The replica set its own only in this one.
+    LateMark(Sign),
 }
 
 impl Analysis {
@@ -47,13 +49,41 @@ impl Analysis {
         // A vote that is refused just before the win was not needed. A paused master reads the request only after it.
         let until_ms = match absence.end {
             Some(End::Succeeded(won)) => won.at_ms() - MESSAGE_MS,
-            _ => i64::MAX,
+            _ => (self.next_down(down)).map_or(i64::MAX, |next| next.absence.first().at_ms()),
         };
         let mut all = self.obstacles(down.start_ms(), absence.over_ms() + APART_MS);
         all.find(|obstacle| {
             obstacle.sign.at_ms() <= until_ms
                 && obstacle.master == Some(absence.who)
                 && successor.is_none_or(|successor| successor == obstacle.replica)
+        })
+        .or_else(|| self.late_mark(absence))
+    }
+
+    /// Of the same master.
+    fn next_down(&self, down: &Down) -> Option<&Down> {
+        let mut all = self.episodes.iter().flat_map(|episode| &episode.downs);
+        all.find(|next| {
+            next.absence.who == down.absence.who
+                && next.absence.first().at_ms() > down.absence.over_ms()
+        })
+    }
+
+    /// A replica that has missed the FAIL message waits for the reports of a majority, and logs nothing meanwhile.
+    fn late_mark(&self, absence: &Absence) -> Option<Obstacle> {
+        let replica = absence.end?.successor()?;
+        let (first, own) = (absence.mark()?, absence.mark_of(replica)?);
+        let node = &self.nodes[replica];
+        let mut meanwhile = node.within(first.at_ms(), own.at_ms()).iter();
+        let has_waited = own.at_ms() - first.at_ms() >= APART_MS
+            && node.clock == self.nodes[first.who].clock
+            && meanwhile.all(|line| line.role == Role::Replica);
+        let term = self.term(replica, first.at_ms())?;
+        (has_waited && term.master == Some(absence.who)).then_some(Obstacle {
+            replica,
+            master: term.master,
+            sign: first,
+            reason: Reason::LateMark(own),
         })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_node::{FailCleared, FailoverObstacle};
+use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::{Ending, Said};
 use tiny_sort::stable::sort_by_key;
 
@@ -55,6 +56,8 @@ pub(crate) enum Clue {
     IsMaster,
     IsReplica,
     Promoted,
+    /// It was a replica, and got a command such as CLUSTER RESET. If it is a master next, it has no slots.
+    Commanded,
 }
 
 /// A node updates its cluster state before it waits for the next event, ms.
@@ -142,6 +145,7 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
             _ if line.role == Role::Child => return None,
             Said::Ends(_) => Some(Clue::Ends),
             Said::Wins | Said::TakesOver => Some(Clue::Promoted),
+            Said::Remark(Remark::Command) if line.role == Role::Replica => Some(Clue::Commanded),
             Said::State { ok: true } if line.role != Role::Replica => {
                 let has_waited = waits_since_ms.take().is_some_and(|ms| ms <= line.at_ms);
                 (has_waited && line.role == Role::Master).then_some(Clue::Serves)
@@ -150,9 +154,12 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
                 waits_since_ms = Some(line.at_ms);
                 Some(Clue::IsMaster)
             }
-            // The lines right after a promotion still have the old role.
-            Said::Replaces(_) if last == Some(Clue::Promoted) => None,
-            said if said.is_aside() && last == Some(Clue::Promoted) => None,
+            // The lines right after a change of role still have the old role.
+            said if (said.is_aside() || matches!(said, Said::Replaces(_)))
+                && matches!(last, Some(Clue::Promoted | Clue::Commanded)) =>
+            {
+                None
+            }
             _ if line.role == Role::Replica => {
                 waits_since_ms = None;
                 Some(Clue::IsReplica)
@@ -236,7 +243,9 @@ fn about_peers(
 
 /// Whether the cluster state becomes fail right after this mark, and after no other one.
 fn stops_cluster(lines: &[Line], index: usize) -> bool {
-    let is_near = |other: &&Line| (other.at_ms - lines[index].at_ms).abs() <= AT_ONCE_MS;
+    let is_near = |other: &&Line| {
+        (other.at_ms - lines[index].at_ms).abs() <= AT_ONCE_MS || other.lacks_time()
+    };
     let names_failed = |line: &Line| {
         matches!(line.said, Said::MarksFailed(_) | Said::HearsFailed { .. })
             || line.may_hide(Topic::Mark)

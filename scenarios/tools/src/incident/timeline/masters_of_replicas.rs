@@ -141,7 +141,7 @@ impl Cutter {
                 self.term.id = self.term.id.or(moved);
             }
             // It has no master for that moment, so the line has the role of one. A new id has begun the next term already.
-            Said::LinkLost if line.role == Role::Master => {
+            said if line.role == Role::Master && (said == Said::LinkLost || line.is_cut()) => {
                 self.term.has_left = self.term.id.is_none()
             }
             Said::Copies { history, .. } | Said::Adopts(history) => {

@@ -6,7 +6,8 @@ use redrill_node::FailCleared;
 use redrill_sim::server_lines::words::Said;
 
 use super::lines_about_nodes::Clue;
-use super::nodes::{Sign, Who};
+use super::nodes::{Node, Nodes, Sign, Who};
+use crate::incident::read::Role;
 
 /// A time in which a node did not run, did not answer, or was marked FAIL.
 #[derive(Clone, Debug)]
@@ -138,7 +139,7 @@ impl Absence {
 }
 
 /// The absences of a node, from the clues about it.
-pub(crate) fn find(who: Who, clues: &[(Sign, Clue)]) -> Vec<Absence> {
+pub(crate) fn find(nodes: &Nodes, who: Who, clues: &[(Sign, Clue)]) -> Vec<Absence> {
     let mut finder = Finder {
         who,
         ..Finder::default()
@@ -147,7 +148,21 @@ pub(crate) fn find(who: Who, clues: &[(Sign, Clue)]) -> Vec<Absence> {
         finder.clue(*sign, *clue);
     }
     finder.close(None);
+    // A master that returns without slots can follow any other one.
+    for absence in &mut finder.done {
+        let from_ms = absence.first().at_ms();
+        if let Some(End::Replaced { by, sign }) = &mut absence.end {
+            by.take_if(|new| was_master_throughout(&nodes[*new], from_ms, sign.at_ms()));
+        }
+    }
     finder.done
+}
+
+fn was_master_throughout(node: &Node, from_ms: i64, to_ms: i64) -> bool {
+    let mut since = node.within(i64::MIN, to_ms).iter().rev();
+    let last_sign = since
+        .find(|line| line.role == Role::Replica || line.at_ms < from_ms && node.is_master_in(line));
+    last_sign.is_some_and(|line| line.role == Role::Master)
 }
 
 #[derive(Default)]
@@ -192,6 +207,7 @@ impl Finder {
                 self.close(None);
                 self.standing = Standing::Master;
             }
+            Clue::Commanded => self.standing = Standing::Deposed,
             Clue::Voted if !may_be_master => self.standing = Standing::Unknown,
             Clue::IsMaster if self.standing != Standing::Deposed => {
                 self.standing = Standing::Master

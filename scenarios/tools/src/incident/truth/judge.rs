@@ -312,8 +312,12 @@ impl Judge<'_> {
         let away = world.spans(node, |state| {
             state.is_paused || state.has_bad_link || was_cut && state.is_marked
         });
+        // The reports behind a mark count for two node-timeouts.
+        let reported_ms = from_ms - world.header.node_timeout_ms;
         let is_long = away.iter().any(|(start_ms, end_ms)| {
-            *start_ms <= back_ms && *end_ms >= from_ms && end_ms - start_ms + SLACK_MS >= least_ms
+            *start_ms <= back_ms
+                && *end_ms >= reported_ms
+                && end_ms - start_ms + SLACK_MS >= least_ms
         });
         for (what, is_true) in [
             (

@@ -27,7 +27,7 @@ const INCIDENTS: Generated<'_> = Generated {
 const PAUSED_MASTER: u64 = 18;
 
 /// Each of these has led to a false statement, with that damage.
-const ONCE_FALSE: [(u64, Damage); 11] = [
+const ONCE_FALSE: [(u64, Damage); 17] = [
     (930_011, Damage::Nothing),
     (930_002, Damage::CutLines),
     (930_087, Damage::CutLines),
@@ -39,6 +39,12 @@ const ONCE_FALSE: [(u64, Damage); 11] = [
     (930_165, Damage::Several),
     (930_130, Damage::OtherClocks),
     (930_190, Damage::OtherClocks),
+    (940_013, Damage::CutLines),
+    (940_031, Damage::Nothing),
+    (940_111, Damage::OtherClocks),
+    (940_120, Damage::Nothing),
+    (940_137, Damage::CutLines),
+    (940_209, Damage::NarrowScreen),
 ];
 
 /// Applies each kind of damage so often to each run.

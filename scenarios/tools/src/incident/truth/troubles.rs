@@ -85,7 +85,10 @@ impl Trouble {
                 first_sentence.contains("validity-factor") && text.contains("r1 took over")
             }
             Self::LostFiles => first_sentence.contains("without nodes.conf"),
-            Self::UnreachableVoter => first_sentence.contains("enough votes"),
+            // If that voter sends the FAIL message, the replica does not even ask.
+            Self::UnreachableVoter => ["enough votes", "could not ask for votes"]
+                .iter()
+                .any(|words| first_sentence.contains(words)),
         }
     }
 }
