@@ -7,6 +7,7 @@ use super::logged::Logged;
 use super::real_cluster::RealCluster;
 use super::settings::Fact;
 use crate::import::read::answers::NodeAnswers;
+use crate::import::read::node_line::SILENT;
 
 /// A replica confirms its offset every second. This is the default of `min-replicas-max-lag`.
 const SILENT_S: u64 = 10;
@@ -41,7 +42,7 @@ impl RealCluster {
         let is_disproved = self.observed_on(replica.id, "masterauth") == Fact::Unknown
             && self.has_replica_in_sync();
         match link_is_up {
-            Some(true) if of_master.is_some_and(|master| has_gone_silent(master, replica)) => {
+            Some(true) if of_master.is_some_and(|master| self.has_gone_silent(master, replica)) => {
                 ReplicaData::Old
             }
             Some(true) => ReplicaData::InSync,
@@ -66,18 +67,25 @@ impl RealCluster {
         master.is_master() && master.number("connected_slaves") == Some(online.count() as f64)
     }
 
+    /// A link counts as up until `repl-timeout`, also if nothing passes. A short lag needs a second sign.
+    fn has_gone_silent(&self, master: &NodeAnswers, replica: &SavedNode) -> bool {
+        let is_suspected = || {
+            let view = replica.replica_of.and_then(|id| self.view_of(id));
+            let line = view.and_then(|view| view.line(replica.id));
+            line.is_some_and(|line| line.flags.intersects(SILENT))
+        };
+        let lag_s = master.line_of(&replica.address).and_then(|line| line.lag_s);
+        lag_s.is_some_and(|lag_s| {
+            lag_s > SILENT_S || lag_s > 1 && (master.good_replicas() == Some(0) || is_suspected())
+        })
+    }
+
     pub(super) fn has_replica_in_sync(&self) -> bool {
         let mut answers = self.all_answers();
         answers.any(|answers| {
             answers.link_is_up() == Some(true) || answers.replicas().next().is_some()
         })
     }
-}
-
-/// A link counts as up until `repl-timeout`, also if nothing passes.
-fn has_gone_silent(master: &NodeAnswers, replica: &SavedNode) -> bool {
-    let lag_s = master.line_of(&replica.address).and_then(|line| line.lag_s);
-    lag_s.is_some_and(|lag_s| lag_s > SILENT_S || lag_s > 1 && master.good_replicas() == Some(0))
 }
 
 fn lacks_masterauth<'a>(setting: impl Fn(&'static str) -> Fact<'a>) -> bool {
