@@ -70,6 +70,17 @@ pub(super) const AT_NEXT_START: Fact = Fact {
 
 pub(super) const FACTS: &[Fact] = &[
     Fact {
+        key: "engine",
+        question: "which version the servers have",
+        values: &[
+            ("valkey-9.1", "the servers are Valkey 9.1"),
+            ("redis-7.0", "the servers are Redis 7.0"),
+        ],
+        assumed: Assumed::Default("redis-7.0"),
+        tried: Tried::Alone,
+        command: INFO,
+    },
+    Fact {
         key: "config.cluster-node-timeout",
         question: "how long cluster-node-timeout is",
         values: &[("15000", "cluster-node-timeout is 15 s")],

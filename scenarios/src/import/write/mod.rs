@@ -116,6 +116,14 @@ impl ChosenSettings<'_> {
                 engine_value(version),
                 origin_text(origin)
             );
+        } else if self
+            .imported
+            .nodes
+            .iter()
+            .any(|it| !it.importing.is_empty())
+        {
+            // After a failover, Valkey finds the new source of an open slot. Redis 7.0 waits for the old one.
+            let _ = writeln!(text, "engine = \"{UNKNOWN}\"   # INFO shows it");
         }
         if let Some((name, origin)) = product(self.imported.known) {
             let _ = writeln!(text, "runs-on = {}{}", quoted(name), origin_text(origin));
