@@ -52,7 +52,7 @@ use redrill_testing::Generated;
 use case::Case;
 use marks::{Grade, Mark};
 use present::Referee;
-use sample::{EXAMPLES, Example};
+use sample::{EXAMPLES, Example, ONCE_WRONG};
 use truth::Truth;
 
 #[test]
@@ -69,7 +69,12 @@ fn the_commands_agree_with_each_other_and_with_what_happens() {
         test: "--test agreement",
     };
     let examples = generated.chosen_seeds().map_or(&EXAMPLES[..], |_| &[]);
-    let seeds = generated.seeds(examples.iter().map(|example| example.seed));
+    let seeds = generated.seeds(
+        examples
+            .iter()
+            .map(|example| example.seed)
+            .chain(ONCE_WRONG),
+    );
     let jobs = std::thread::available_parallelism().map_or(1, usize::from);
     let is_alone = seeds.len() == 1;
     // A seed that panics does not keep the others from running.

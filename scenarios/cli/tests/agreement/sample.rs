@@ -21,6 +21,9 @@ pub(crate) struct Example {
     fits: fn(&Case) -> bool,
 }
 
+/// A refused rehearsal, a replica that has just been cut off, and an open slot with an unknown version.
+pub(crate) const ONCE_WRONG: [u64; 3] = [930_014, 930_076, 700_788];
+
 pub(crate) const EXAMPLES: [Example; 13] = [
     Example {
         what: "a master has no slots",

@@ -63,8 +63,12 @@ impl Truth {
         truth.has_quorum = has_quorum(case, &replies);
         for (shard, master) in truth.masters.iter_mut().enumerate() {
             let node = master.node;
-            master.is_dispensable =
-                now_and_later(case, |at_ms| Some(is_dispensable(case, node, at_ms)));
+            master.is_dispensable = now_and_later(case, |at_ms| {
+                let result = is_dispensable(case, node, at_ms, "");
+                let other =
+                    twin(case, &replies).map(|steps| is_dispensable(case, node, at_ms, &steps));
+                other.is_none_or(|other| other == result).then_some(result)
+            });
             if shard == 0 {
                 master.restart_keeps_keys =
                     now_and_later(case, |at_ms| restart_keeps_keys(case, node, at_ms));
@@ -183,9 +187,29 @@ fn now_and_later(case: &Case, experiment: impl Fn(u64) -> Option<bool>) -> Optio
     (case.damage == Damage::None || experiment(later_ms)? == now).then_some(now)
 }
 
-fn is_dispensable(case: &Case, master: usize, at_ms: u64) -> bool {
+/// Steps after which the replica without a link reaches no master at all. That cluster would have given the same replies.
+/// The difference shows only if a master needs replicas to take writes.
+fn twin(case: &Case, replies: &Replies) -> Option<String> {
+    case.design.setting("min-replicas-to-write")?;
+    let replica = case.design.built(0).replicas.first().copied()?;
+    let is_silent = matches!(
+        case.damage,
+        Damage::LinkSilent | Damage::ReplicaApartFromMaster
+    );
+    let is_down = replies
+        .of(replica)?
+        .info
+        .contains("master_link_status:down");
+    let block = format!(
+        "block = {{ from = '{}', to = 'all' }}\nport = 'client'",
+        name(replica)
+    );
+    (is_silent || is_down).then(|| step(case.looks_at_ms, &block))
+}
+
+fn is_dispensable(case: &Case, master: usize, at_ms: u64, other_steps: &str) -> bool {
     let kill = step(at_ms, &format!("crash = '{}'", name(master)));
-    steer(case, &kill, |cluster| {
+    steer(case, &(kill + other_steps), |cluster| {
         cluster.advance_to(at_ms + patience_ms(case));
         cluster.writable_masters().is_some()
     })
