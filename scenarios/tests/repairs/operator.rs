@@ -182,7 +182,7 @@ impl<'a, 'c> Operator<'a, 'c> {
             self.looks_again += 1;
             return true;
         }
-        let unlisted = self.unlisted_replicas(answer);
+        let unlisted = self.unlisted_nodes(answer);
         if answer.asks_for_unlisted && !unlisted.is_empty() {
             self.add_addresses(&unlisted);
             self.look(answer);
@@ -223,12 +223,12 @@ impl<'a, 'c> Operator<'a, 'c> {
             .extend(addresses.map(|address| address.to_string()));
     }
 
-    fn unlisted_replicas(&self, answer: &Answer) -> Vec<usize> {
+    fn unlisted_nodes(&self, answer: &Answer) -> Vec<usize> {
         let cluster = &*self.cluster;
-        let unlisted = cluster.members().into_iter().filter(|node| {
-            cluster.state_of(*node).unwrap().replica_of.is_some() && !answer.lists(*node, cluster)
-        });
-        unlisted.collect()
+        let running = cluster.members().into_iter();
+        running
+            .filter(|node| !answer.lists(*node, cluster))
+            .collect()
     }
 
     /// Also finds out which nodes of the table cannot start as themselves.

@@ -134,7 +134,7 @@ impl<'a> Chosen<'a> {
         });
         Some(Restores {
             shards: shards.collect::<Option<_>>()?,
-            lacks_votes: self.are_masters_apart(),
+            lacks_votes: self.are_masters_apart() || self.has_forgotten_voter(),
             has_gaps: !self.imported.unowned_slots().is_empty(),
             outdated: outdated.collect(),
         })
@@ -267,6 +267,14 @@ impl<'a> Chosen<'a> {
         })
     }
 
+    /// Since Redis 7.2, gossip removes a forgotten node again for a minute, although it was met. Its vote is lost then.
+    fn has_forgotten_voter(&self) -> bool {
+        self.shards.iter().any(|(shard, kept)| {
+            self.fate(shard) == Fate::Forgotten
+                && kept.copy.as_ref().is_some_and(ShardCopy::is_master)
+        })
+    }
+
     /// Whether the start of an heir can cost it a file.
     ///
     /// Its next save overwrites a file that it has not loaded. A replica copies whatever answers at the address of its
@@ -294,13 +302,15 @@ impl<'a> Chosen<'a> {
             Some(seen) if keeps_id => seen.position.clone(),
             Some(_) | None => None,
         };
+        // It deletes its keys in the slots that have gone to another master before its start.
+        let keeps_all = start.is_none() || self.imported.unowned_slots().is_empty();
         Some(Heir {
             node: self.in_layout(layout, copy.node)?,
             start,
             is_loading: copy.is_loading,
             is_exposed: self.is_exposed(shard, copy),
             may_have_keys: !copy.is_empty(),
-            count: self.imported.count(copy),
+            count: self.imported.count(copy).filter(|_| keeps_all),
             position,
             appendonly: appendonly(self.imported, copy),
         })

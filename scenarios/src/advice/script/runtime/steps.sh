@@ -61,7 +61,7 @@ compare_keys() {
     /^(expired_keys|evicted_keys|rdb_last_load_keys_expired):/ { sum += $2 }
     END { printf "%.0f\n", sum }')
   [ "$removed" -lt "${2:-0}" ] || removed=$((removed - ${2:-0}))
-  say "  $node has $keys keys. The table of copies had ${1:-no count for it}."
+  say "  $node has $keys keys.${1:+ The table of copies had $1.}"
   if [ $# = 0 ]; then
     reply="It is empty. If it has a snapshot, it may have ignored that because\
  of appendonly yes. Start no other node of its shard, and keep what you have\
