@@ -289,6 +289,17 @@ impl<'a> Chosen<'a> {
         heir.may_have_other_file() || may_resync || !self.imported.unowned_slots().is_empty()
     }
 
+    /// Whether slots without an owner seem to have been of this shard. If another master gets them, an heir that starts
+    /// deletes their keys.
+    fn borders_on_gap(&self, shard: &Shard) -> bool {
+        let own = &self.imported.nodes[shard.master].node.slots;
+        let gaps = self.imported.unowned_slots().ranges();
+        let mut beside = gaps
+            .iter()
+            .flat_map(|gap| [gap.first.wrapping_sub(1), gap.last + 1]);
+        beside.any(|slot| own.iter().any(|other| other == slot))
+    }
+
     fn heir(&self, layout: &Layout, shard: &Shard, copy: &ShardCopy) -> Option<Heir> {
         let start = match (copy.place, copy.needs_appendonly()) {
             (Place::Memory | Place::LoadedFiles, _) => None,
@@ -302,8 +313,7 @@ impl<'a> Chosen<'a> {
             Some(seen) if keeps_id => seen.position.clone(),
             Some(_) | None => None,
         };
-        // It deletes its keys in the slots that have gone to another master before its start.
-        let keeps_all = start.is_none() || self.imported.unowned_slots().is_empty();
+        let keeps_all = start.is_none() || copy.is_empty() || !self.borders_on_gap(shard);
         Some(Heir {
             node: self.in_layout(layout, copy.node)?,
             start,
