@@ -604,6 +604,7 @@ impl Director<'_> {
             return;
         }
         if std::mem::take(&mut self.is_repairing) {
+            self.due.retain(|(_, due)| !matches!(due, Due::Fire(_)));
             for source in Vec::from_iter(self.active.keys().copied()) {
                 self.stage(now_us, source, world).end();
             }
