@@ -121,7 +121,8 @@ impl Layout {
 
     /// Whether it is a real cluster whose version is only assumed.
     pub(crate) fn lacks_engine(&self) -> bool {
-        !self.keys.contains_key("engine") && self.nodes().iter().any(|spec| spec.id.is_some())
+        (!self.keys.contains_key("engine") || self.has_unknown("engine"))
+            && self.nodes().iter().any(|spec| spec.id.is_some())
     }
 
     pub(crate) fn has_own_nodes(&self) -> bool {
