@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 use tempfile::TempDir;
 
 fn folder() -> TempDir {
@@ -68,6 +68,32 @@ fn an_invalid_drill_is_exit_3_with_errors_on_standard_error() {
     assert_eq!((done.code, done.out.as_str()), (3, ""));
     assert!(done.err.contains("did you mean `masters`?"), "{}", done.err);
     assert!(done.err.contains("bad.toml:2:1"), "{}", done.err);
+}
+
+#[test]
+fn check_says_that_a_replica_stays_without_a_link_only_if_writes_depend_on_it() {
+    let folder = folder();
+    let nodes = "cluster.node = [
+        { name = 'm1', address = '10.0.0.1:6379', slots = ['0-5000'] },
+        { name = 'm2', address = '10.0.0.2:6379', slots = ['5001-9000'] },
+        { name = 'm3', address = '10.0.0.3:6379', slots = ['9001-16383'] },
+        { name = 'a', address = '10.0.0.4:6379', replica-of = 'm1', state = 'out-of-sync' },
+        { name = 'b', address = '10.0.0.5:6379', replica-of = 'm1' },
+        { name = 'c', address = '10.0.0.6:6379', replica-of = 'm2' },
+        { name = 'd', address = '10.0.0.7:6379', replica-of = 'm3' },
+    ]";
+    for needed in [0, 1] {
+        let settings =
+            format!("config = {{ cluster-node-timeout = 1000, min-replicas-to-write = {needed} }}");
+        write(&folder, "drill.toml", format!("{settings}\n{nodes}"));
+        let said = one_line(&redrill(folder.path(), &["check", "drill.toml"]).out);
+        assert!(said.contains("Replica a is not in sync"), "{said}");
+        assert_eq!(
+            said.contains("also not with a new master"),
+            needed == 1,
+            "{said}"
+        );
+    }
 }
 
 #[test]

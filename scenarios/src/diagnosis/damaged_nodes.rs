@@ -94,7 +94,13 @@ fn diagnostic(cluster: &Cluster<'_>, kind: Kind) -> Option<Diagnostic> {
             .details(sentences)
         }
     };
-    Some(diagnostic.nodes(nodes))
+    let mut members = cluster.state.members.iter();
+    let needs_replicas =
+        members.any(|member| member.settings.min_replicas.is_ok_and(|count| count > 0));
+    let assumption = (kind == Kind::NotInSync && needs_replicas).then_some(
+        "For min-replicas-to-write, runs assume that such a replica never syncs, also not with a new master.",
+    );
+    Some(diagnostic.evidence(assumption).nodes(nodes))
 }
 
 /// The nodes with one of these conditions, each of which comes with its predicate.
