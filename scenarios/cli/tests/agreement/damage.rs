@@ -209,6 +209,11 @@ impl Damage {
         nodes
     }
 
+    /// Whether nothing passes on a replication link that both ends call up.
+    pub(crate) const fn silences_link(self) -> bool {
+        matches!(self, Self::LinkSilent | Self::ReplicaApartFromMaster)
+    }
+
     /// Whether the nodes that run have different views for a long time.
     pub(crate) const fn splits_views(self) -> bool {
         matches!(

@@ -64,10 +64,8 @@ impl Truth {
         for (shard, master) in truth.masters.iter_mut().enumerate() {
             let node = master.node;
             master.is_dispensable = now_and_later(case, |at_ms| {
-                let result = is_dispensable(case, node, at_ms, "");
-                let other =
-                    twin(case, &replies).map(|steps| is_dispensable(case, node, at_ms, &steps));
-                other.is_none_or(|other| other == result).then_some(result)
+                let survives = |steps: &str| is_dispensable(case, node, at_ms, steps);
+                Some(survives("") && twin(case, &replies).is_none_or(|steps| survives(&steps)))
             });
             if shard == 0 {
                 master.restart_keeps_keys =
@@ -178,24 +176,21 @@ fn writes(case: &Case, cluster: &mut Cluster<'_, '_>) -> Writes {
 /// A rehearsal does not say when its failures happen. Meanwhile, a replica can finish its sync, or become too old.
 fn now_and_later(case: &Case, experiment: impl Fn(u64) -> Option<bool>) -> Option<bool> {
     let now = experiment(case.looks_at_ms)?;
-    let is_silent = matches!(
-        case.damage,
-        Damage::LinkSilent | Damage::ReplicaApartFromMaster
-    );
-    let closed_ms = case.looks_at_ms + if is_silent { REPL_TIMEOUT_MS } else { 0 };
+    let closed_ms = case.looks_at_ms
+        + if case.damage.silences_link() {
+            REPL_TIMEOUT_MS
+        } else {
+            0
+        };
     let later_ms = closed_ms + case.design.stale_after_ms();
     (case.damage == Damage::None || experiment(later_ms)? == now).then_some(now)
 }
 
-/// Steps after which the replica without a link reaches no master at all. That cluster would have given the same replies.
-/// The difference shows only if a master needs replicas to take writes.
+/// Steps after which the replica without a link reaches no master at all. That cluster would have given the same replies,
+/// so an answer may promise only what both survive. They differ only if a master needs replicas to take writes.
 fn twin(case: &Case, replies: &Replies) -> Option<String> {
     case.design.setting("min-replicas-to-write")?;
     let replica = case.design.built(0).replicas.first().copied()?;
-    let is_silent = matches!(
-        case.damage,
-        Damage::LinkSilent | Damage::ReplicaApartFromMaster
-    );
     let is_down = replies
         .of(replica)?
         .info
@@ -204,7 +199,7 @@ fn twin(case: &Case, replies: &Replies) -> Option<String> {
         "block = {{ from = '{}', to = 'all' }}\nport = 'client'",
         name(replica)
     );
-    (is_silent || is_down).then(|| step(case.looks_at_ms, &block))
+    (case.damage.silences_link() || is_down).then(|| step(case.looks_at_ms, &block))
 }
 
 fn is_dispensable(case: &Case, master: usize, at_ms: u64, other_steps: &str) -> bool {
