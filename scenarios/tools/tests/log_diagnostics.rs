@@ -57,7 +57,8 @@ fn a_paused_master_gets_a_suspect_and_a_killed_one_does_not() {
 fn the_suspect_depends_on_when_the_master_noticed_that_it_was_alone() {
     let said = |lines: &str| headline(&format!("{SERVES}\n{lines}\n{REPLACED}"));
     for (second, suspect) in [
-        (70, "20.0 s plus the node-timeout; suspect: its network"),
+        // Its state can stay fail for 5 s after the cut.
+        (70, "15.0 s plus the node-timeout; suspect: its network"),
         (88, "cannot tell"),
         (90, "suspect: its process"),
     ] {

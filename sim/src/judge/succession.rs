@@ -11,6 +11,13 @@ use super::cluster_state::{self, Member, Quorum, Role};
 #[doc(hidden)]
 pub const LONGEST_REJOIN_US: u64 = 5_000_000;
 
+/// That delay, for this node-timeout.
+#[doc(hidden)]
+#[must_use]
+pub fn rejoin_delay_us(timeout_us: u64) -> u64 {
+    timeout_us.clamp(500_000, LONGEST_REJOIN_US)
+}
+
 /// A master notices the end of a delay within two turns of its cron.
 #[doc(hidden)]
 pub const CRON_US: u64 = 200_000;

@@ -23,7 +23,7 @@ use rustc_hash::FxHashMap;
 use super::duties::{SAVE_US, TURN_US};
 use super::operation_groups::OperationGroups;
 use super::{Check, Checker, ClusterModel, Findings};
-use crate::judge::succession::{LONGEST_REJOIN_US, quorum};
+use crate::judge::succession::{quorum, rejoin_delay_us};
 use crate::log::evidence::Evidence;
 use crate::log::trace::{Event, FaultKind, NodeNumber, Operation, Outcome, ProcessChange, Record};
 
@@ -85,7 +85,6 @@ impl Breach {
 }
 
 const WRITABLE_DELAY_US: u64 = 2_000_000;
-const REJOIN_DELAY_US: (u64, u64) = (500_000, LONGEST_REJOIN_US);
 /// Two runs of the cron, a long event loop turn, and packets in flight.
 const MINORITY_SLACK_US: u64 = 500_000;
 /// Redis compares whole milliseconds.
@@ -287,9 +286,7 @@ impl Acknowledgements {
         };
         let was_in_minority = now.state_why == Some(StateReason::Minority) && !now.state_ok;
         limits.rejoin_until_us = if was_in_minority && now.replica_of.is_none() {
-            let delay_us = cluster
-                .own_timeout_us(node)
-                .clamp(REJOIN_DELAY_US.0, REJOIN_DELAY_US.1);
+            let delay_us = rejoin_delay_us(cluster.own_timeout_us(node));
             (now.state_since_us.saturating_sub(SAVE_US)).max(limits.in_minority_us) + delay_us
         } else {
             0

@@ -22,8 +22,10 @@ pub enum Remark {
     // -- roles and slots
     /// Why the cluster state is fail.
     SlotNotServed,
-    /// `CLUSTER FORGET`, `RESET` or `REPLICATE NO ONE`.
+    /// `CLUSTER FORGET` or `REPLICATE NO ONE`.
     Command,
+    /// `CLUSTER RESET`
+    Reset,
     DuplicateId,
     EpochCollision,
     ElectionReset,
@@ -81,13 +83,10 @@ const PATTERNS: &[(&[&str], Remark)] = &[
     ),
     (&["Cluster is currently down"], Remark::SlotNotServed),
     (
-        &[
-            "Cluster forget ",
-            "Cluster reset ",
-            "Stop replication and turning myself",
-        ],
+        &["Cluster forget ", "Stop replication and turning myself"],
         Remark::Command,
     ),
+    (&["Cluster reset "], Remark::Reset),
     (&["Duplicate nodeid detected"], Remark::DuplicateId),
     (&["configEpoch collision with"], Remark::EpochCollision),
     (&["Failover election in progress"], Remark::ElectionReset),

@@ -67,12 +67,12 @@ impl Analysis {
             );
         }
         for silence in &silences {
-            let woke_ms = silence.woke.at_ms();
+            let from_ms = silence.timed_out.unwrap_or(silence.woke).at_ms();
             add(
                 silence.back.who,
                 BarKind::Down,
-                woke_ms - silence.beyond_timeout_ms,
-                woke_ms,
+                from_ms,
+                from_ms + silence.beyond_timeout_ms,
                 "silent".to_owned(),
             );
         }

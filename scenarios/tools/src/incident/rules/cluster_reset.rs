@@ -70,12 +70,9 @@ impl Analysis {
     }
 
     fn says_reset(&self, line: &Line) -> bool {
-        matches!(
-            line.said,
-            Said::Is { is_new: true, .. } | Said::Remark(Remark::Command)
-        ) && ["Node hard reset", "Cluster reset"]
-            .iter()
-            .any(|start| self.input.text(line).starts_with(start))
+        let has_new_id = matches!(line.said, Said::Is { is_new: true, .. });
+        line.said == Said::Remark(Remark::Reset)
+            || has_new_id && self.input.text(line).starts_with("Node hard reset")
     }
 
     pub(crate) fn finding_of_resets(&self, from_ms: i64, to_ms: i64) -> Option<Finding> {

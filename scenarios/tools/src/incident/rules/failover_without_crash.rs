@@ -27,6 +27,7 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::{Refusal, Said};
+use redrill_sim::succession::{LONGEST_REJOIN_US, rejoin_delay_us};
 
 use super::codes;
 use super::rule_result::{Depth, Finding};
@@ -58,7 +59,9 @@ pub(crate) struct Silence {
     pub(crate) is_proved: bool,
     /// `None`: the logs fit both.
     pub(crate) suspect: Option<Suspect>,
-    /// It was silent for the node-timeout, and at least for this time, ms.
+    /// By this line, it had been silent for the node-timeout.
+    pub(crate) timed_out: Option<Sign>,
+    /// It was silent at least for this time after that, ms.
     pub(crate) beyond_timeout_ms: i64,
 }
 
@@ -101,11 +104,6 @@ const RESTART_MS: i64 = 60_000;
 
 /// A master without a known id that is back later than this, ms, is not counted to an outage.
 const RETURNS_MS: i64 = 300_000;
-
-/// For so long, ms, a master keeps its cluster state fail after it reaches a majority again. Without the timeout, the most.
-fn rejoin_delay_ms(timeout_ms: Option<i64>) -> i64 {
-    timeout_ms.unwrap_or(i64::MAX).clamp(500, 5000)
-}
 
 fn is_replaced(line: &Line) -> bool {
     matches!(line.said, Said::Follows(_)) && line.role == Role::Master
@@ -226,6 +224,7 @@ impl Analysis {
                 .filter(is_comparable),
             is_proved: false,
             suspect: None,
+            timed_out: None,
             beyond_timeout_ms: 0,
         };
         let was_alone = silence.stop.is_some_and(|stop| self.is_alone_at(stop));
@@ -270,14 +269,23 @@ impl Analysis {
             // Its cluster state was still fail, which outlasts the cut too.
             Some(Suspect::Network) => (
                 silence.mark.or(silence.stop),
-                Some(woke_ms - rejoin_delay_ms(self.timeout.ms())),
+                Some(woke_ms - self.longest_rejoin_ms()),
             ),
             None => (silence.mark, is_late.then_some(woke_ms)),
         };
-        silence.beyond_timeout_ms = from
-            .zip(to_ms)
-            .map_or(0, |(from, to_ms)| (to_ms - from.at_ms()).max(0));
+        if let Some((from, to_ms)) = from.zip(to_ms) {
+            silence.timed_out = Some(from);
+            silence.beyond_timeout_ms = (to_ms - from.at_ms()).max(0);
+        }
         silence
+    }
+
+    fn longest_rejoin_ms(&self) -> i64 {
+        let timeout_us = self
+            .timeout
+            .ms()
+            .map(|ms| ms.cast_unsigned().saturating_mul(1000));
+        (timeout_us.map_or(LONGEST_REJOIN_US, rejoin_delay_us) / 1000).cast_signed()
     }
 
     /// Whether the time of `other` can be compared with that of `back`. A paused node shares few events with other logs,
@@ -582,7 +590,8 @@ fn tuning_for_silence(
 ) -> NextStep {
     let default_ms = (Config::default().node_timeout_us() / 1000).cast_signed();
     let woke_ms = silence.woke.at_ms();
-    let marked_ms = first_sign_ms.map_or(silence.beyond_timeout_ms, |ms| woke_ms - ms);
+    let first_sign_ms = first_sign_ms.or(silence.timed_out.map(|sign| sign.at_ms()));
+    let marked_ms = first_sign_ms.map_or(0, |ms| woke_ms - ms);
     // A ping is due each half timeout, and the timeout counts from it.
     let mut pause_ms = marked_ms.max(0) + timeout_ms.unwrap_or(default_ms) * 3 / 2;
     if silence.suspect == Some(Suspect::Process)

@@ -60,6 +60,9 @@ impl Analysis {
     pub(crate) fn marked_late(&self, obstacle: Obstacle) -> Diagnostic {
         let why = "it marked its master FAIL late";
         self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, why)
+            .next(NextStep::new(
+                "Check that the replica was not paused in that time",
+            ))
             .next(NextStep::new(CHECK_BUS))
     }
 

@@ -56,8 +56,8 @@ pub(crate) enum Clue {
     IsMaster,
     IsReplica,
     Promoted,
-    /// It was a replica, and got a command such as CLUSTER RESET. If it is a master next, it has no slots.
-    Commanded,
+    /// An operator has made it a master without slots.
+    Reset,
 }
 
 /// A node updates its cluster state before it waits for the next event, ms.
@@ -145,7 +145,7 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
             _ if line.role == Role::Child => return None,
             Said::Ends(_) => Some(Clue::Ends),
             Said::Wins | Said::TakesOver => Some(Clue::Promoted),
-            Said::Remark(Remark::Command) if line.role == Role::Replica => Some(Clue::Commanded),
+            Said::Remark(Remark::Reset) => Some(Clue::Reset),
             Said::State { ok: true } if line.role != Role::Replica => {
                 let has_waited = waits_since_ms.take().is_some_and(|ms| ms <= line.at_ms);
                 (has_waited && line.role == Role::Master).then_some(Clue::Serves)
@@ -156,7 +156,7 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
             }
             // The lines right after a change of role still have the old role.
             said if (said.is_aside() || matches!(said, Said::Replaces(_)))
-                && matches!(last, Some(Clue::Promoted | Clue::Commanded)) =>
+                && matches!(last, Some(Clue::Promoted | Clue::Reset)) =>
             {
                 None
             }

@@ -207,7 +207,7 @@ impl Finder {
                 self.close(None);
                 self.standing = Standing::Master;
             }
-            Clue::Commanded => self.standing = Standing::Deposed,
+            Clue::Reset => self.standing = Standing::Deposed,
             Clue::Voted if !may_be_master => self.standing = Standing::Unknown,
             Clue::IsMaster if self.standing != Standing::Deposed => {
                 self.standing = Standing::Master

@@ -12,6 +12,7 @@ use crate::incident::read::processes::is_of_start;
 use crate::incident::rules::failover_without_crash::{Silence, Suspect};
 use crate::incident::rules::quorum_lost::NoQuorum;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::failover_obstacles::Reason;
 use crate::incident::timeline::lines_about_nodes::{Clue, is_mark};
 use crate::incident::timeline::node_absences::{End, Rank};
 use crate::incident::timeline::nodes::{Sign, Who};
@@ -280,6 +281,13 @@ impl Judge<'_> {
             let is_true = self
                 .world
                 .was(replica, at_ms, at_ms, |state| state.master == Some(master));
+            let has_asked_earlier = |own: Sign| {
+                let meanwhile = at_ms..self.true_ms(own);
+                let mut lines = self.world.logs[replica].iter();
+                lines.any(|it| meanwhile.contains(&it.0) && it.1.contains("Starting a failover"))
+            };
+            let is_true = is_true
+                && !matches!(obstacle.reason, Reason::LateMark(own) if has_asked_earlier(own));
             self.check(is_true, obstacle.sign, |analysis| {
                 format!("obstacle: {}", analysis.down(down))
             });
@@ -312,8 +320,11 @@ impl Judge<'_> {
         let away = world.spans(node, |state| {
             state.is_paused || state.has_bad_link || was_cut && state.is_marked
         });
-        // The reports behind a mark count for two node-timeouts.
-        let reported_ms = from_ms - world.header.node_timeout_ms;
+        // The reports behind a mark count for two node-timeouts. A longer silence must go on after the mark.
+        let reported_ms = match silence.beyond_timeout_ms {
+            0 => from_ms - world.header.node_timeout_ms,
+            _ => from_ms,
+        };
         let is_long = away.iter().any(|(start_ms, end_ms)| {
             *start_ms <= back_ms
                 && *end_ms >= reported_ms
