@@ -45,6 +45,11 @@ mod of_52fb1f63 {
     }
 }
 
+#[cfg(all(feature = "redis", target_os = "linux", target_arch = "x86_64"))]
+mod of_b51e8f07 {
+    include!("released/b51e8f07/own_code.rs");
+}
+
 /// A master dies, and its replica takes over.
 const FAILOVER: &str = r#"
     [config]

@@ -83,11 +83,18 @@ pub(crate) fn log(path: &Path) -> Result<Trace, String> {
         file.read_to_end(&mut bytes).map_err(cannot_open)?;
         trace_io::read(Cursor::new(decode_text(bytes).unwrap_or_default()))
     };
-    read(&path).map_err(|error| {
+    let trace = read(&path).map_err(|error| {
         let because = std::error::Error::source(&error);
         let because = because.map_or_else(String::new, |source| format!(": {source}"));
         format!("{}: {error}{because}", path.display())
-    })
+    })?;
+    if trace.ordered_records().count() < trace.records.len() {
+        return Err(format!(
+            "{}: its records are not in the order of their times. Use the file as redrill wrote it",
+            path.display()
+        ));
+    }
+    Ok(trace)
 }
 
 fn unpacked_log(file: impl BufRead) -> Result<Trace, TraceError> {

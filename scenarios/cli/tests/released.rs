@@ -9,8 +9,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 7] = [
-    "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890", "52fb1f63",
+const VERSIONS: [&str; 8] = [
+    "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890", "52fb1f63", "b51e8f07",
 ];
 
 /// Their event logs contain neither what the drill expects, nor the versions of the data.
@@ -85,7 +85,7 @@ fn a_finished_sweep_is_shown_completely() {
         let old = json(&folder, "sweep/sweep.json");
         let (sweep, seeds) = match version {
             "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
-            "d12ffddb" | "5854d890" | "52fb1f63" => (SWEEP.to_owned(), 6),
+            "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" => (SWEEP.to_owned(), 6),
             _ => (SWEEP.to_owned(), 4),
         };
         let done = run(&folder, &format!("{sweep} {seeds} --out sweep"));
@@ -141,7 +141,7 @@ fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
     });
     for version in VERSIONS {
         let new = match version {
-            "d7513af2" | "d12ffddb" | "5854d890" | "52fb1f63" => &larger,
+            "d7513af2" | "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" => &larger,
             _ => &new,
         };
         assert_same_types(new, &json(&saved_by(version), "sweep/sweep.json"), version);
@@ -229,6 +229,7 @@ fn results_can_be_compared_with_those_of_another_release() {
     assert_can_be_compared(["43ba541", "d12ffddb"].map(saved_by));
     assert_can_be_compared(["d12ffddb", "5854d890"].map(saved_by));
     assert_can_be_compared(["5854d890", "52fb1f63"].map(saved_by));
+    assert_can_be_compared(["52fb1f63", "b51e8f07"].map(saved_by));
     // The sweep of 0.4 has other configurations.
     let [old, new] = ["43ba541", "d7513af2"].map(saved_by);
     let path = old.path().join("run.json");
@@ -276,6 +277,10 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("52fb1f63", "hunt", "hunt.json"),
         ("52fb1f63", "tuning", "tuning.json"),
         ("52fb1f63", "search", "search.json"),
+        ("b51e8f07", "sweep", "sweep.json"),
+        ("b51e8f07", "hunt", "hunt.json"),
+        ("b51e8f07", "tuning", "tuning.json"),
+        ("b51e8f07", "search", "search.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -332,6 +337,7 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
         ("5854d890", "run-client", 0),
         ("52fb1f63", "run-client", 0),
         ("52fb1f63", "run-stale", 0),
+        ("b51e8f07", "run-limited", 103),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("replay {saved} --out again"));
@@ -347,6 +353,9 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
             // Its gap of 12.3 s went on after the program had given up that shard.
             assert_eq!(new["runs"][0]["outages"][0]["write_gap_ms"], 4820.976);
             except.extend(["write_gap_ms", "write_unavailable_ms"]);
+        } else if version == "b51e8f07" {
+            // They are text for people.
+            except.push("stories");
         }
         assert_contains(&new["runs"], &old["runs"], &except);
     }
@@ -464,6 +473,40 @@ fn a_run_keeps_its_limit_for_a_later_measure() {
 }
 
 #[test]
+fn a_run_of_0_8_keeps_its_limits_for_a_client_and_a_shard_and_its_rehearsal_can_be_read() {
+    let folder = saved_by("b51e8f07");
+    run(&folder, "replay run-limited --out again");
+    let [new, old] =
+        ["again", "run-limited"].map(|out| json(&folder, &format!("{out}/summary.json")));
+    assert_eq!(old["schema_version"], 4);
+    // 0.8 left the limit of the client undecided, although its gap had ended far below it.
+    assert_eq!(new["expectations"][0]["outcome"], "met");
+    assert_eq!(
+        new["expectations"][0]["text"],
+        old["expectations"][0]["text"]
+    );
+    for index in [1, 2] {
+        assert_contains(
+            &new["expectations"][index],
+            &old["expectations"][index],
+            &[],
+        );
+    }
+    assert_eq!(run(&folder, "merge sweep-limited --out merged").code, 103);
+    let [new, old] =
+        ["merged", "sweep-limited"].map(|out| json(&folder, &format!("{out}/sweep.json")));
+    assert_contains(&new, &old, &["statistics", "differences", "advice"]);
+    for command in [
+        "compare rehearsal rehearsal",
+        "check rehearsal/1-master-m1-is-killed.toml",
+        "check rehearsal/8-all-restart-in-turn-failover-first.toml",
+    ] {
+        let done = run(&folder, command);
+        assert_eq!(done.code, 0, "{command}: {}{}", done.out, done.err);
+    }
+}
+
+#[test]
 fn a_tuning_and_a_search_get_no_runs_of_another_simulation() {
     let folder = saved_by("52fb1f63");
     for (command, limit, out) in [
@@ -578,6 +621,21 @@ fn editors_and_shells_may_change_the_encoding_and_the_line_ends() {
             assert_eq!((done.code, &done.err), (clean.code, &clean.err));
         }
     }
+}
+
+#[test]
+fn a_log_whose_records_are_out_of_order_is_refused_before_its_timeline_is_drawn() {
+    let done = read_changed("replay run --timeline", "run/events.ndjson", |text| {
+        let mut lines = Vec::from_iter(text.lines());
+        lines[1..].reverse();
+        lines.join("\n").into()
+    });
+    assert_eq!((done.code, done.out.as_str()), (3, ""), "{}", done.err);
+    assert!(
+        one_line(&done.err).contains("not in the order of their times"),
+        "{}",
+        done.err
+    );
 }
 
 #[test]
