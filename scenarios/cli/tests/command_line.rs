@@ -97,6 +97,16 @@ fn check_says_that_a_replica_stays_without_a_link_only_if_writes_depend_on_it() 
 }
 
 #[test]
+fn the_slots_of_a_node_without_an_address_are_not_said_to_lack_an_owner() {
+    let folder = folder();
+    let drill = "cluster.node = [{ name = 'm1', slots = ['0-16383'] }]";
+    write(&folder, "drill.toml", drill);
+    let said = redrill(folder.path(), &["check", "drill.toml"]).err;
+    assert!(said.contains("has no `address`"), "{said}");
+    assert!(!said.contains("no owner"), "{said}");
+}
+
+#[test]
 fn check_rejects_what_cannot_run() {
     let folder = folder();
     for (text, said) in [

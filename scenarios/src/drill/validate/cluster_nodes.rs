@@ -62,7 +62,12 @@ pub(super) fn listed(
             ));
         }
     }
-    report_slots(&drafts, written.span, checker);
+    let gap = report_slots(&drafts, checker);
+    // A node that could not be read may own the slots that the others lack.
+    if drafts.len() == written.value.len() {
+        let span = drafts.first().map_or(written.span, |draft| draft.span);
+        checker.unowned = gap.map(|gap| (gap, span));
+    }
     (zones, specs)
 }
 
@@ -353,8 +358,8 @@ fn link_replicas(drafts: &[NodeDraft<'_>], checker: &mut Checker<'_, '_>) -> Vec
     specs
 }
 
-/// Reports slots with two owners, and stores the first range without an owner in `checker.unowned`.
-fn report_slots(drafts: &[NodeDraft<'_>], all: Span, checker: &mut Checker<'_, '_>) {
+/// Reports slots with two owners, and returns the first range without an owner.
+fn report_slots(drafts: &[NodeDraft<'_>], checker: &mut Checker<'_, '_>) -> Option<SlotRange> {
     let mut ranges: Vec<(SlotRange, Span)> = (drafts.iter())
         .flat_map(|draft| draft.slots.iter().copied())
         .collect();
@@ -388,5 +393,5 @@ fn report_slots(drafts: &[NodeDraft<'_>], all: Span, checker: &mut Checker<'_, '
     if next < SLOT_COUNT {
         note_gap(next, SLOT_COUNT);
     }
-    checker.unowned = gap.map(|gap| (gap, drafts.first().map_or(all, |draft| draft.span)));
+    gap
 }
