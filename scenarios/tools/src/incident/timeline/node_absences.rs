@@ -152,7 +152,12 @@ pub(crate) fn find(nodes: &Nodes, who: Who, clues: &[(Sign, Clue)]) -> Vec<Absen
     for absence in &mut finder.done {
         let from_ms = absence.first().at_ms();
         if let Some(End::Replaced { by, sign }) = &mut absence.end {
-            by.take_if(|new| was_master_throughout(&nodes[*new], from_ms, sign.at_ms()));
+            by.take_if(|new| match &nodes[*new] {
+                new if new.clock == nodes[sign.who].clock => {
+                    was_master_throughout(new, from_ms, sign.at_ms())
+                }
+                new => is_master_in_whole_log(new),
+            });
         }
     }
     finder.done
@@ -163,6 +168,11 @@ fn was_master_throughout(node: &Node, from_ms: i64, to_ms: i64) -> bool {
     let last_sign = since
         .find(|line| line.role == Role::Replica || line.at_ms < from_ms && node.is_master_in(line));
     last_sign.is_some_and(|line| line.role == Role::Master)
+}
+
+fn is_master_in_whole_log(node: &Node) -> bool {
+    node.lines.iter().all(|line| line.role != Role::Replica)
+        && node.lines.iter().any(|line| node.is_master_in(line))
 }
 
 #[derive(Default)]
