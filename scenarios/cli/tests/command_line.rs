@@ -107,6 +107,40 @@ fn the_slots_of_a_node_without_an_address_are_not_said_to_lack_an_owner() {
 }
 
 #[test]
+fn a_repair_asks_to_restore_only_a_limit_that_the_node_had() {
+    let by_step = |setting| format!("{{ at = '1s', run = 'CONFIG SET {setting}', on = 'all' }},");
+    for (config, step, restored) in [
+        (
+            "",
+            by_step("min-replicas-to-write 1"),
+            Some("min-replicas-to-write 1"),
+        ),
+        (
+            ", min-replicas-to-write = 1",
+            String::new(),
+            Some("min-replicas-to-write 1"),
+        ),
+        ("", by_step("maxmemory 1000"), None),
+        (", maxmemory = 1000", String::new(), Some("maxmemory 1000")),
+    ] {
+        let folder = folder();
+        let drill = format!(
+            "duration = '20s'\nconfig = {{ cluster-node-timeout = 1000{config} }}\n\
+             step = [{step} {{ at = '3s', crash = 'r1' }}]"
+        );
+        write(&folder, "drill.toml", &drill);
+        redrill(folder.path(), &["run", "drill.toml", "--out", "out"]);
+        let script = std::fs::read_to_string(folder.path().join("out/repair.sh")).unwrap();
+        let typed = script
+            .lines()
+            .find_map(|line| line.split_once("--type 'redis-cli"));
+        let setting =
+            typed.and_then(|(_, rest)| rest.split_once("CONFIG SET ")?.1.split('\'').next());
+        assert_eq!(setting, restored, "{drill}");
+    }
+}
+
+#[test]
 fn check_rejects_what_cannot_run() {
     let folder = folder();
     for (text, said) in [

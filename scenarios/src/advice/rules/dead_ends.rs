@@ -367,16 +367,22 @@ impl Situation<'_> {
     }
 
     fn unlimited_memory(&self) -> Option<Change> {
-        let names = Vec::from_iter(
-            self.lacking(|it| it == Shortage::Memory)?
-                .iter()
-                .map(|it| self.name(it.0)),
-        );
+        let full = self.lacking(|it| it == Shortage::Memory)?;
+        let names = Vec::from_iter(full.iter().map(|it| self.name(it.0)));
         let mut change = Change::new(sentence!("Lift maxmemory on {}", Sentence::nodes(&names)));
         change
             .cautions
             .push("Watch the free memory until you have set the limit again.".into());
-        change.afterwards = self.set_back("maxmemory", &names, "there is room");
+        // If only a step has set a limit, no state shows it.
+        let limits = full.iter().filter_map(|(node, _)| {
+            let bytes = self
+                .layout
+                .scenario
+                .config_of((*node).into())
+                .maxmemory_bytes;
+            (bytes > 0).then(|| (self.name(*node), bytes.to_string()))
+        });
+        change.afterwards = set_back("maxmemory", limits, "there is room");
         change.on_each(
             names,
             [Act::Set {
@@ -385,25 +391,6 @@ impl Situation<'_> {
             }],
         );
         Some(change)
-    }
-
-    /// No script can wait for the end of the cause. `when` completes "When".
-    fn set_back(&self, name: &'static str, nodes: &[&str], when: &'static str) -> Vec<Chore> {
-        let mut by_value: IndexMap<String, Vec<&str>> = IndexMap::new();
-        for node in nodes {
-            let config = self
-                .layout
-                .find(node)
-                .map(|node| self.layout.scenario.config_of(node));
-            if let Some(value) = config.and_then(|config| config.get(name)) {
-                by_value.entry(value).or_default().push(node);
-            }
-        }
-        let each = by_value.into_iter().filter_map(|(value, nodes)| {
-            let setting = Setting { name, value };
-            Chore::of(Kind::SetBack { setting, when }, nodes)
-        });
-        each.collect()
     }
 
     /// Only in memory: it is meant for the time until the replicas are back.
@@ -427,7 +414,13 @@ impl Situation<'_> {
         change
             .cautions
             .push("Writes then have fewer copies, until you set it back.".into());
-        change.afterwards = self.set_back(NAME, &names, "the replicas are in sync again");
+        let needed = masters.iter().filter_map(|(node, state)| {
+            let Some(Shortage::Replicas(count)) = state.lacks else {
+                return None;
+            };
+            Some((self.name(*node), count.to_string()))
+        });
+        change.afterwards = set_back(NAME, needed, "the replicas are in sync again");
         change.on_each(
             names,
             [Act::Set {
@@ -437,6 +430,23 @@ impl Situation<'_> {
         );
         Some(change)
     }
+}
+
+/// Asks for the earlier value of each node. No script can wait for the end of the cause. `when` completes "When".
+fn set_back<'a>(
+    name: &'static str,
+    values: impl Iterator<Item = (&'a str, String)>,
+    when: &'static str,
+) -> Vec<Chore> {
+    let mut by_value: IndexMap<String, Vec<&str>> = IndexMap::new();
+    for (node, value) in values {
+        by_value.entry(value).or_default().push(node);
+    }
+    let each = by_value.into_iter().filter_map(|(value, nodes)| {
+        let setting = Setting { name, value };
+        Chore::of(Kind::SetBack { setting, when }, nodes)
+    });
+    each.collect()
 }
 
 /// Removes the limit of the output buffers for replicas on these nodes, and waits for the replicas whose copies have failed.
