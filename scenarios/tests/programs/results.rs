@@ -70,6 +70,31 @@ fn an_idle_program_has_failed_only_if_its_last_attempt_did() {
 }
 
 #[test]
+fn a_program_that_ends_before_the_first_fault_meets_no_limit_and_a_data_command_is_no_fault() {
+    let once = |cluster: Cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        for _ in 0..10 {
+            link.send("INCR orders").await.unwrap();
+            pause(50).await;
+        }
+    };
+    let command = |at, line| format!("{{ at = '{at}', run = '{line}', on = 'm1' }},");
+    let stall = "{ at = '3s', stall = 'm1', for = '100ms' }";
+    for (steps, outcome) in [
+        (stall.to_owned(), Inconclusive),
+        (command("100ms", "PING") + stall, Inconclusive),
+        (command("3s", "CLIENT KILL TYPE normal"), Inconclusive),
+        (command("3s", "SCRIPT FLUSH"), Inconclusive),
+        (command("3s", "GET orders"), Pass),
+        (command("3s", "INCRBY orders 0"), Pass),
+    ] {
+        let text = format!("expect.client.shop.write-gap = 'max < 1s'\nstep = [{steps}]");
+        let done = drill(&text).client("shop", once).simulate(&|_| ()).unwrap();
+        assert_eq!(done.summary.outcome, outcome, "{steps}");
+    }
+}
+
+#[test]
 fn a_program_that_does_not_load_its_script_again_has_failed() {
     let script = |loads_again: bool| {
         let code = move |cluster: Cluster| async move {

@@ -92,6 +92,15 @@ pub fn only_asks(line: &str) -> bool {
         || is_one_of(QUESTIONS, line)
 }
 
+/// Whether a command writes only the keys that it names, on one node.
+pub(crate) fn is_of_data(line: &str) -> bool {
+    let name = line.split_whitespace().next().unwrap_or_default();
+    let flags = super::command_table::flags(&name.to_ascii_uppercase());
+    flags.is_some_and(|flags| flags.writes)
+        && !is_one_of("FLUSHALL, FLUSHDB, SWAPDB", line)
+        && !is_of_migration(line)
+}
+
 /// Whether a cluster must keep its promises after this command.
 #[must_use]
 pub fn is_harmless(line: &str) -> bool {

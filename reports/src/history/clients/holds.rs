@@ -2,10 +2,10 @@
 //!
 //! Its own clock counts them, so we add them to its operations.
 
-use redrill_sim::judge::programs::{exceeds, unusual_pauses};
+use redrill_sim::judge::programs::{begins_fault, exceeds, unusual_pauses};
 use redrill_sim::log::attempt::Purpose;
 use redrill_sim::log::hidden_event::{HiddenEvent, Silence};
-use redrill_sim::trace::{Event, FaultKind, NodeNumber, Record, Trace};
+use redrill_sim::trace::{Event, NodeNumber, Trace};
 use rustc_hash::FxHashMap;
 
 use super::{ClientError, Clients, Finished, IDLE_US};
@@ -74,18 +74,11 @@ impl Clients {
 }
 
 impl History<'_> {
-    /// Commands alone, such as the `GET` of a script, are no fault unless an outage or a failover follows.
     pub(crate) fn first_fault_us(&self) -> Option<u64> {
-        let mut faults = self.nodes.faults.sources.values();
-        let has_only_commands = faults.all(|(fault, _)| fault.kind == FaultKind::Run);
-        if has_only_commands && self.outages.is_empty() && self.failovers.is_empty() {
-            return None;
-        }
-        let mut records = self.trace.records.iter();
-        let is_meant = |record: &&Record| {
-            record.event.fault().is_some() && record.at_us >= self.times.formed_us
-        };
-        Some(records.find(is_meant)?.at_us)
+        let records = &self.trace.records;
+        let formed = records.partition_point(|record| record.at_us < self.times.formed_us);
+        let first = (formed..records.len()).find(|index| begins_fault(&records[*index..]))?;
+        Some(records[first].at_us)
     }
 
     /// Whether all writes, or all reads, were over before the first fault.

@@ -2,6 +2,7 @@
 
 mod comparison;
 mod fates;
+mod first_fault;
 mod own_ends;
 mod patterns;
 mod repeats;
@@ -14,6 +15,7 @@ mod starts;
 
 pub(crate) use comparison::{compare, has_error, needs_comparison};
 pub use fates::{Executed, Fate, fates};
+pub use first_fault::begins_fault;
 pub use own_ends::{OwnEnds, cut_short, own_end_us};
 pub use patterns::{Pattern, Patterns};
 pub use repeats::{Doubt, Harm, Repeat, repeats};

@@ -71,7 +71,7 @@ impl Habits {
             let info = trace.header.clients.get(usize::from(client));
             info.is_some_and(|info| info.must_work)
         };
-        for &Record { at_us, ref event } in &trace.records {
+        for (index, &Record { at_us, ref event }) in trace.records.iter().enumerate() {
             if let Event::Attempt(attempt) = event
                 && must_work(attempt.client)
             {
@@ -85,7 +85,7 @@ impl Habits {
             } else if event.begins(Phase::Audit) {
                 habits.interrupt(|_| true, at_us);
                 break;
-            } else if event.fault().is_some() {
+            } else if super::begins_fault(&trace.records[index..]) {
                 habits.first_fault_us.get_or_insert(at_us);
             }
         }

@@ -117,8 +117,8 @@ impl<'a> Standing<'a> {
         let mut standing = Self::new(Life::of(records, program), now_us);
         let stop_us = standing.times.now_us;
         let mut down = BTreeSet::new();
-        let records = records.iter().take_while(|record| record.at_us <= stop_us);
-        for (index, &Record { at_us, ref event }) in records.enumerate() {
+        let until_stop = records.iter().take_while(|record| record.at_us <= stop_us);
+        for (index, &Record { at_us, ref event }) in until_stop.enumerate() {
             if let Event::Attempt(attempt) = event
                 && attempt.client == program
             {
@@ -152,7 +152,7 @@ impl<'a> Standing<'a> {
                 standing.is_disturbed_early = false;
             } else if event.begins(Phase::Heal) {
                 standing.times.healed_us = at_us;
-            } else if event.fault().is_some() {
+            } else if super::begins_fault(&records[index..]) {
                 standing.times.first_fault_us.get_or_insert(at_us);
                 standing.is_disturbed_early |= standing.series.by_kind.is_empty();
             }
