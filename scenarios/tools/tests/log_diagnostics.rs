@@ -41,6 +41,24 @@ fn the_manual_explains_each_code() {
 }
 
 #[test]
+fn a_replica_that_an_operator_has_emptied_is_no_master_whose_stop_is_an_outage() {
+    let outages = |line: &str| {
+        let log = format!(
+            "0 S Ready to accept connections\n1 S Cluster state changed: ok\n60 S {line}\n\
+             61 M Connection with master lost.\n90 M DB saved on disk\n120 M User requested shutdown...\n\
+             121 M Redis is now ready to exit, bye bye...\n300 M Ready to accept connections\n\
+             303 M Cluster state changed: ok"
+        );
+        of_nodes(&[&log]).worst().is_some()
+    };
+    assert!(outages("Failover election won: I'm the new master."));
+    assert!(!outages("Cluster reset (user request from 'id=5')."));
+    assert!(!outages(
+        "Stop replication and turning myself into empty primary (request from 'id=5')."
+    ));
+}
+
+#[test]
 fn a_paused_master_gets_a_suspect_and_a_killed_one_does_not() {
     let [paused, killed] =
         [PAUSED, KILLED].map(|name| diagnostics(&read(&[folder(name)])).remove(0));

@@ -22,8 +22,10 @@ pub enum Remark {
     // -- roles and slots
     /// Why the cluster state is fail.
     SlotNotServed,
-    /// `CLUSTER FORGET` or `REPLICATE NO ONE`.
-    Command,
+    /// `CLUSTER FORGET`
+    Forget,
+    /// `CLUSTER REPLICATE NO ONE`
+    Detached,
     /// `CLUSTER RESET`
     Reset,
     DuplicateId,
@@ -82,10 +84,8 @@ const PATTERNS: &[(&[&str], Remark)] = &[
         Remark::UnknownSender,
     ),
     (&["Cluster is currently down"], Remark::SlotNotServed),
-    (
-        &["Cluster forget ", "Stop replication and turning myself"],
-        Remark::Command,
-    ),
+    (&["Cluster forget "], Remark::Forget),
+    (&["Stop replication and turning myself"], Remark::Detached),
     (&["Cluster reset "], Remark::Reset),
     (&["Duplicate nodeid detected"], Remark::DuplicateId),
     (&["configEpoch collision with"], Remark::EpochCollision),

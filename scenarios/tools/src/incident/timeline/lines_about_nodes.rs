@@ -145,7 +145,7 @@ fn about_itself(node: &Node) -> impl Iterator<Item = (Line, Clue)> {
             _ if line.role == Role::Child => return None,
             Said::Ends(_) => Some(Clue::Ends),
             Said::Wins | Said::TakesOver => Some(Clue::Promoted),
-            Said::Remark(Remark::Reset) => Some(Clue::Reset),
+            Said::Remark(Remark::Reset | Remark::Detached) => Some(Clue::Reset),
             Said::State { ok: true } if line.role != Role::Replica => {
                 let has_waited = waits_since_ms.take().is_some_and(|ms| ms <= line.at_ms);
                 (has_waited && line.role == Role::Master).then_some(Clue::Serves)

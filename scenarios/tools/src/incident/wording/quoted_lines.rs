@@ -21,7 +21,9 @@ pub(crate) const fn words(remark: Remark) -> Option<(Weight, &'static str)> {
             "had no connection from a peer, and met it again",
         ),
         Remark::UnknownSender => (Remarkable, "ignored a node that it did not know"),
-        Remark::Command | Remark::Reset => (Leading, "got a command that changes the cluster"),
+        Remark::Forget | Remark::Detached | Remark::Reset => {
+            (Leading, "got a command that changes the cluster")
+        }
         Remark::DuplicateId => (Grave, "found a node id twice in its nodes.conf"),
         Remark::EpochCollision => (
             Plain,
