@@ -97,13 +97,37 @@ fn check_says_that_a_replica_stays_without_a_link_only_if_writes_depend_on_it() 
 }
 
 #[test]
-fn the_slots_of_a_node_without_an_address_are_not_said_to_lack_an_owner() {
+fn the_slots_of_a_node_with_an_error_are_not_said_to_lack_an_owner() {
     let folder = folder();
-    let drill = "cluster.node = [{ name = 'm1', slots = ['0-16383'] }]";
-    write(&folder, "drill.toml", drill);
-    let said = redrill(folder.path(), &["check", "drill.toml"]).err;
-    assert!(said.contains("has no `address`"), "{said}");
-    assert!(!said.contains("no owner"), "{said}");
+    for (keys, error) in [
+        ("slots = ['0-16383']", "has no `address`"),
+        (
+            "slots = ['0-16384'], address = '10.0.0.1:6379'",
+            "invalid range",
+        ),
+    ] {
+        write(
+            &folder,
+            "drill.toml",
+            format!("cluster.node = [{{ name = 'm1', {keys} }}]"),
+        );
+        let said = redrill(folder.path(), &["check", "drill.toml"]).err;
+        assert!(said.contains(error) && !said.contains("no owner"), "{said}");
+    }
+}
+
+#[test]
+fn an_override_adds_a_step_also_to_a_drill_that_has_none() {
+    let folder = folder();
+    write(&folder, "drill.toml", "duration = '40s'");
+    let step = "step.1={ at = '1s', crash = 'm1' }";
+    let done = redrill(folder.path(), &["run", "drill.toml", "--set", step]);
+    assert!(
+        done.out.contains("m1 is killed"),
+        "{}{}",
+        done.out,
+        done.err
+    );
 }
 
 #[test]

@@ -248,9 +248,13 @@ fn put(table: &mut Table, names: &[Spanned<String>], value: Node) -> Result<(), 
         return Ok(());
     };
     if table.get(&name.value).is_none() {
+        let empty = match rest {
+            [item] if item.value == "1" => Value::List(Vec::new()),
+            _ => Value::Table(Table::default()),
+        };
         table.entries.push(Entry {
             key: name.clone(),
-            value: Node::new(Value::Table(Table::default()), name.span),
+            value: Node::new(empty, name.span),
         });
     }
     let Some(entry) = table.get_mut(&name.value) else {

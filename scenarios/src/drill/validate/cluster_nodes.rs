@@ -36,10 +36,12 @@ pub(super) fn listed(
         None => Vec::new(),
     };
     let mut drafts: Vec<NodeDraft<'_>> = Vec::new();
+    let errors = checker.diagnostics.count();
     for node in &written.value {
         let draft = NodeDraft::read(node, section.zones.is_some(), &mut zones, checker);
         drafts.extend(draft);
     }
+    let has_read_all = checker.diagnostics.count() == errors;
     if zones.is_empty() {
         zones.push("a".to_owned());
     }
@@ -64,7 +66,7 @@ pub(super) fn listed(
     }
     let gap = report_slots(&drafts, checker);
     // A node that could not be read may own the slots that the others lack.
-    if drafts.len() == written.value.len() {
+    if has_read_all {
         let span = drafts.first().map_or(written.span, |draft| draft.span);
         checker.unowned = gap.map(|gap| (gap, span));
     }
