@@ -88,7 +88,7 @@ pub(crate) fn log(path: &Path) -> Result<Trace, String> {
         let because = because.map_or_else(String::new, |source| format!(": {source}"));
         format!("{}: {error}{because}", path.display())
     })?;
-    if trace.ordered_records().count() < trace.records.len() {
+    if !trace.is_ordered() {
         return Err(format!(
             "{}: its records are not in the order of their times. Use the file as redrill wrote it",
             path.display()

@@ -62,7 +62,7 @@ pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + S
         .iter()
         .any(|it| it.event.begins(Phase::Disturb));
     let run = match has_formed {
-        _ if trace.ordered_records().count() < trace.records.len() => {
+        _ if !trace.is_ordered() => {
             let why = "the event log is damaged: its records are not in the order of their times";
             not_formed(trace, header.seed, why.to_owned(), command, each)
         }

@@ -122,6 +122,13 @@ impl Trace {
             is_in_order
         })
     }
+
+    /// Whether the times of all records are possible. If not, the log is damaged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_ordered(&self) -> bool {
+        self.ordered_records().count() == self.records.len()
+    }
 }
 
 impl TraceHash {
