@@ -67,6 +67,13 @@ fn drill(shards: &[Shard]) -> (String, Vec<String>) {
     (text, dead)
 }
 
+const OBSTACLES: [Because; 4] = [
+    Because::NoQuorum,
+    Because::NoReplica,
+    Because::ReplicaAbsent,
+    Because::NoFailover,
+];
+
 /// In the words of a story.
 fn causes(obstacle: &Obstacle) -> BTreeSet<Because> {
     let of_replica = |(_, unfit): &(usize, Unfit)| match unfit {
@@ -113,6 +120,12 @@ proptest! {
             let obstacles = [state.lack_of_votes(master), state.lack_of_heirs(master)];
             let mut reasons = obstacles.iter().flatten().flatten().map(causes);
             let told = told(measures, name);
+            let mut true_ones = BTreeSet::from_iter(reasons.clone().flatten());
+            // Beside a replica that runs, the state does not count a dead one as an obstacle.
+            let has_dead_replica = nodes.iter().any(|node| node.replica_of == Some(master) && dead.contains(&node.name));
+            true_ones.extend(has_dead_replica.then_some(Because::ReplicaAbsent));
+            let mut false_ones = OBSTACLES.iter().filter(|cause| !true_ones.contains(cause));
+            prop_assert!(!false_ones.any(|cause| told.contains(cause)), "{name}: {obstacles:?}, {told:?}\n{text}");
             prop_assert!(is_replaced || reasons.any(|reason| reason.is_subset(&told)), "{name}: {obstacles:?}, {told:?}\n{text}");
         }
     }
