@@ -6,7 +6,6 @@
 //! - Other blocks, such as `console`, are only for the reader.
 
 use std::fs::{self, File};
-use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
@@ -18,7 +17,6 @@ use crate::support::redrill;
 
 /// The servers of the tutorial have the six ports after this one.
 const BASE_PORT: u16 = 11_000;
-const BUS_OFFSET: u16 = 10_000;
 
 /// An empty folder in which commands run. Servers that they leave behind end with it.
 struct Terminal {
@@ -35,13 +33,8 @@ impl Terminal {
     }
 
     fn with_free_ports() -> Self {
-        let is_free = |port| TcpListener::bind(("127.0.0.1", port)).is_ok();
-        let has_room = |base: &u16| {
-            (base + 1..=base + 6).all(|port| is_free(port) && is_free(port + BUS_OFFSET))
-        };
-        let mut bases = (BASE_PORT..BASE_PORT + 200).step_by(10);
         let mut terminal = Self::new();
-        terminal.base_port = bases.find(has_room).expect("no free ports");
+        terminal.base_port = redrill_testing::free_port();
         terminal
     }
 
