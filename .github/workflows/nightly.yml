@@ -42,7 +42,8 @@ jobs:
 
   report:
     needs: long
-    if: failure()
+    # A job that reaches its time limit counts as cancelled, not as failed.
+    if: always() && needs.long.result != 'success'
     runs-on: ubuntu-24.04
     permissions:
       issues: write

@@ -6,7 +6,7 @@ use redrill::calibration::compare;
 use redrill::reports::calibration::measured::{self, Cell};
 use redrill::reports::calibration::table;
 
-/// Simulated trials of each cell. `CALIBRATION_SEEDS=1000` sets another number, and simulates all cells.
+/// Simulated trials of each cell. `CALIBRATION_RUNS=1000` sets another number, and simulates all cells.
 const SEEDS: u64 = 80;
 
 /// Parts of the names of cells that take long, or that repeat another cell with more trials or another server.
@@ -37,7 +37,7 @@ fn is_left_out(cell: &str) -> bool {
 
 #[test]
 fn simulated_failovers_match_real_servers() {
-    let wanted = std::env::var("CALIBRATION_SEEDS").ok();
+    let wanted = std::env::var("CALIBRATION_RUNS").ok();
     let mut cells = measured_cells();
     cells.retain(|cell| wanted.is_some() || !is_left_out(&cell.name));
     assert!(cells.len() >= 17, "{}", cells.len());

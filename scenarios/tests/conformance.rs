@@ -1,7 +1,7 @@
 //! Compares the two worlds: the drills of the library run in both, and the same facts must
 //! follow. Times may differ within a tolerance.
 //!
-//! `LONG_TESTS=1 CONFORMANCE_SEEDS=100 cargo test --release -p redrill --test main conformance -- --nocapture` runs
+//! `LONG_TESTS=1 CONFORMANCE_RUNS=100 cargo test --release -p redrill --test main conformance -- --nocapture` runs
 //! this many seeds of each drill in each world, at full length, and prints a table of all phases.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -189,7 +189,7 @@ fn drill(name: &str) -> Drill {
     if name == "third-of-masters" {
         drill = with(drill, FEWER_MASTERS.map(str::to_owned).to_vec());
     }
-    match std::env::var("CONFORMANCE_SEEDS") {
+    match std::env::var("CONFORMANCE_RUNS") {
         Ok(_) => drill,
         Err(_) => shortened(drill),
     }
@@ -327,7 +327,7 @@ fn alone(times: &[f64]) -> Vec<Vec<f64>> {
 /// The seeds of a drill. No two drills share seeds: the same seed has similar effects on two drills
 /// and would count twice.
 fn seeds(first: u64, usual: u64) -> Range<u64> {
-    let wanted = std::env::var("CONFORMANCE_SEEDS").ok();
+    let wanted = std::env::var("CONFORMANCE_RUNS").ok();
     first..first + wanted.map_or(usual, |seeds| seeds.parse().unwrap())
 }
 

@@ -25,15 +25,23 @@ impl Generated<'_> {
         )
     }
 
-    /// The chosen ones, or else this sample and the open failures.
+    /// The chosen ones, or else this sample. Unless only one is chosen, the open failures run too.
     pub fn seeds(&self, sample: impl IntoIterator<Item = u64>) -> Vec<u64> {
-        self.chosen_seeds().unwrap_or_else(|| {
-            let open = OpenFailures::of(self.part);
-            let listed = open
-                .names()
-                .filter_map(|name| name.strip_prefix("seed-")?.parse().ok());
-            sample.into_iter().chain(listed).collect()
-        })
+        let mut seeds = match self.chosen_seeds() {
+            Some(one) if one.len() == 1 => return one,
+            Some(chosen) => chosen,
+            None => Vec::from_iter(sample),
+        };
+        let open = OpenFailures::of(self.part);
+        let listed = open
+            .names()
+            .filter_map(|name| name.strip_prefix("seed-")?.parse().ok());
+        for seed in listed {
+            if !seeds.contains(&seed) {
+                seeds.push(seed);
+            }
+        }
+        seeds
     }
 
     /// It repeats one seed, with the other variables of this run.
@@ -43,7 +51,7 @@ impl Generated<'_> {
             let is_own = name
                 .strip_prefix(prefix)
                 .is_some_and(|rest| rest.starts_with('_') && rest != "_SEEDS");
-            is_own || name == "REDRILL" || name == "REDRILL_TRUTH"
+            is_own || ["REDRILL", "REDRILL_TRUTH", "REAL_SERVERS"].contains(&name.as_str())
         });
         let variables: String = own
             .map(|(name, value)| format!("{name}='{value}' "))

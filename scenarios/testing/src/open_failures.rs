@@ -4,6 +4,24 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+/// The tables that some test reads.
+const PARTS: [&str; 14] = [
+    "agreement",
+    "agreement-real",
+    "audit",
+    "evidence",
+    "evidence-real",
+    "incidents",
+    "plans",
+    "plans-real",
+    "ranges",
+    "remedies",
+    "repairs",
+    "scripts",
+    "scripts-real",
+    "services",
+];
+
 pub struct OpenFailures {
     /// By the name of the case.
     all: BTreeMap<String, Failure>,
@@ -26,6 +44,12 @@ impl OpenFailures {
 
     fn parse(text: &str, part: &str) -> Self {
         let mut parts: BTreeMap<String, BTreeMap<String, Failure>> = toml::from_str(text).unwrap();
+        for name in parts.keys().map(String::as_str).chain([part]) {
+            assert!(
+                PARTS.contains(&name),
+                "no test reads [{name}]. Use one of {PARTS:?}"
+            );
+        }
         let all = parts.remove(part).unwrap_or_default();
         assert!(all.values().all(|failure| !failure.cause.is_empty()));
         Self { all }
@@ -51,8 +75,8 @@ impl OpenFailures {
 #[test]
 fn only_a_new_failure_and_a_listed_success_are_surprises() {
     let list = OpenFailures::parse(
-        "own.known = { verdict = 'NoRepair', cause = 'its cause' }\nother.new = { verdict = 'NoRepair', cause = 'another' }",
-        "own",
+        "audit.known = { verdict = 'NoRepair', cause = 'its cause' }\nplans.new = { verdict = 'NoRepair', cause = 'another' }",
+        "audit",
     );
     for (name, failure, is_surprise) in [
         ("known", Some("NoRepair"), false),

@@ -11,6 +11,8 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
+use redrill_testing::Dice;
+
 use crate::Test;
 use crate::sandbox::{Sandbox, ServerKind};
 use crate::tools::Tool;
@@ -249,16 +251,12 @@ impl Family {
     }
 }
 
-/// A SplitMix64 generator.
-struct Random(u64);
+/// Draws the arguments of commands.
+struct Random(Dice);
 
 impl Random {
     fn below(&mut self, bound: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        ((mixed ^ (mixed >> 31)) % bound as u64) as usize
+        self.0.below(bound)
     }
 
     /// True in 30 % of the calls.
@@ -551,7 +549,9 @@ fn compare_replies(sandbox: &mut Sandbox, server: ServerKind, engine: &str) {
     let ports = [sandbox.port(7000), sandbox.port(7001)];
     let mut clients = [false, true].map(|resp3| ports.map(|port| Client::new(port, resp3)));
     let seed = std::env::var("ANSWERS_SEED").ok();
-    let mut random = Random(seed.and_then(|seed| seed.parse().ok()).unwrap_or(SEED));
+    let mut random = Random(Dice::new(
+        seed.and_then(|seed| seed.parse().ok()).unwrap_or(SEED),
+    ));
     let mut history: Vec<String> = Vec::new();
     let families = FAMILIES
         .iter()
