@@ -215,6 +215,25 @@ fn a_liveness_probe_that_wants_pong_stops_a_node_that_loads_with_a_growing_back_
 }
 
 #[test]
+fn a_liveness_probe_counts_only_failures_in_a_row() {
+    let stall = |time| format!("stall = 'r1'\nhow = 'sigstop'\nfor = '{time}'\n");
+    let failed = |steps: &str| {
+        let keys = "liveness = { check = 'answer', period = '1s', failures = 4 }";
+        story("duration = '20s'", keys, steps)
+            .all(ProbeFailed)
+            .len()
+    };
+    let short = stall("3s");
+    assert_eq!(failed(&stall("9s")), 1);
+    assert_eq!(
+        failed(&format!(
+            "{short}[[step]]\nat = '7s'\n{short}[[step]]\nat = '13s'\n{short}"
+        )),
+        0
+    );
+}
+
+#[test]
 fn a_startup_probe_holds_the_liveness_probe_back() {
     let keys = "liveness = { check = 'role:none', period = '1s' }\nstartup = { check = 'role:none', period = '1s', failures = 8 }";
     let run = story(

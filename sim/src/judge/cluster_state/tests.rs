@@ -69,6 +69,13 @@ fn files_in_a_pod_survive_its_process_only() {
     assert_eq!(state.after_restart(M1, Ending::Pod), Ok(Some(Loss::Files)));
 }
 
+#[test]
+fn a_snapshot_can_be_as_old_as_the_longest_save_point() {
+    let age = |points| cluster(&[("save", points)]).members[M1].storage.unsaved_s();
+    assert_eq!(age("300 100 3600 1 60 10000"), Ok(Some(3600)));
+    assert_eq!(age(""), Ok(None));
+}
+
 /// Changes one fact of a member, or with `hides` makes it unknown.
 fn change(member: &mut Member, fact: u8, hides: bool) {
     fn value<T>(value: T, hides: bool) -> Known<T> {
