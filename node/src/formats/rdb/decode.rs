@@ -18,9 +18,6 @@ use crate::contract::input::{Snapshot, SnapshotEntry};
 use crate::data::store::{Limits, Value};
 use crate::formats::resp::string_to_i64;
 
-/// The first version with a checksum at the end.
-const CHECKSUM_VERSION: Version = Version(5);
-
 /// A snapshot with its metadata.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Rdb {
@@ -225,7 +222,7 @@ impl Decoder {
                 }
             }
             Stage::Checksum(expected) => {
-                if self.body.version >= CHECKSUM_VERSION {
+                if self.body.version.has_checksum() {
                     check_sum(cursor, *expected)?;
                 }
                 *summed = cursor.used();

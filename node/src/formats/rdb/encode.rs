@@ -85,7 +85,9 @@ impl Encoder {
             let Some(entry) = self.entries.get(self.next) else {
                 out.put_u8(opcode::EOF);
                 self.checksum.add(&out[start..]);
-                out.put_u64_le(self.checksum.sum());
+                if self.version.has_checksum() {
+                    out.put_u64_le(self.checksum.sum());
+                }
                 self.finished = true;
                 return false;
             };

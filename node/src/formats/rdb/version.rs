@@ -31,6 +31,11 @@ impl Version {
     /// Every engine since Redis 7.0 reads this version, and all values can be written in it.
     pub const REDIS_7_0: Self = Self(10);
 
+    /// Whether a snapshot ends with a checksum.
+    pub(super) const fn has_checksum(self) -> bool {
+        self.0 >= 5
+    }
+
     /// The version that an engine writes.
     #[must_use]
     pub fn of(engine: Engine) -> Self {

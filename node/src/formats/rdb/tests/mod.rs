@@ -266,3 +266,9 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_snapshot_of_a_version_without_checksums_is_written_without_one() {
+    let old = decode(b"REDIS0004\xfe\x00\x00\x01k\x00\xff").unwrap();
+    assert_eq!(decode(&encoded(&old)), Ok(old));
+}
