@@ -251,7 +251,10 @@ pub(crate) fn aof_manifest(data: &[u8]) {
         Ok(manifest) if manifest.is_empty() => {}
         Ok(manifest) => {
             let text = manifest.to_text();
-            assert_eq!(aof::Manifest::parse(text.as_bytes()), Ok(manifest));
+            // Escapes can make a line longer than the 1024 bytes that a server reads. Redis writes such a line too.
+            let fits = text.split_inclusive('\n').all(|line| line.len() <= 1024);
+            let again = aof::Manifest::parse(text.as_bytes());
+            assert_eq!(again.ok(), fits.then_some(manifest));
         }
         Err(error) => assert!(error.line <= data.split(|&byte| byte == b'\n').count()),
     }
