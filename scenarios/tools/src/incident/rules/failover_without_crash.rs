@@ -38,7 +38,7 @@ use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::clock_offsets::MESSAGE_MS;
 use crate::incident::timeline::lines_about_nodes::is_mark;
 use crate::incident::timeline::node_absences::End;
-use crate::incident::timeline::nodes::Sign;
+use crate::incident::timeline::nodes::{Node, Sign};
 use crate::incident::timeline::outages::{Down, Episode};
 use crate::incident::timeline::stalls::{LEAST_MS, SECOND_MS, Stall};
 use crate::incident::wording::names_and_times::{at_least, length};
@@ -325,6 +325,22 @@ impl Analysis {
             .any(|line| is_mark(line.said) || line.is_cut())
     }
 
+    /// Whether its process may not have run for a node-timeout at this time.
+    fn is_too_young(&self, node: &Node, at_ms: i64) -> bool {
+        let mut earlier = node.within(i64::MIN, at_ms).iter().rev();
+        let Some(start) = earlier.find(|line| is_of_start(line.said)) else {
+            return false;
+        };
+        // Most logs that begin with a start are of a new cluster, which nobody has reported yet.
+        let is_restart = earlier.any(|line| matches!(line.said, Said::State { .. }));
+        let assumed_ms = if is_restart {
+            RESTART_MS
+        } else {
+            RECONNECTS_MS
+        };
+        at_ms - start.at_ms < self.timeout.ms().unwrap_or(assumed_ms)
+    }
+
     /// The same process id does not prove it in a container, and a filter may have removed the lines of a start.
     fn has_survived(&self, silence: &Silence, term: &[Line]) -> bool {
         let (node, back) = (&self.nodes[silence.back.who], silence.back);
@@ -335,15 +351,22 @@ impl Analysis {
             line.said == Said::State { ok: true } && line.at_ms < since_ms - NOTICES_MS
         });
         // Without a mark or a stop, we do not know when it began to be silent.
-        let from_ms = if has_served && silence.mark.or(silence.stop).is_some() {
+        // After a restart, old reports can bring a FAIL mark, although the new process has always answered.
+        let from_ms = if has_served
+            && silence.mark.or(silence.stop).is_some()
+            && !self.is_too_young(node, since_ms)
+        {
             since_ms
         } else {
             since_ms - RESTART_MS
         };
         let lines = node.within(from_ms, back.at_ms()).iter();
         let mut meanwhile = lines.take_while(|line| **line != back.line);
+        // A new history of replication shows a start whose lines are cut off.
         if meanwhile.any(|line| {
-            is_of_start(line.said) || line.is_cut() || matches!(line.said, Said::Ends(_))
+            is_of_start(line.said)
+                || line.is_cut()
+                || matches!(line.said, Said::Ends(_) | Said::Writes(_))
         }) {
             return false;
         }

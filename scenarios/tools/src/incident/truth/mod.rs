@@ -27,7 +27,7 @@ const INCIDENTS: Generated<'_> = Generated {
 const PAUSED_MASTER: u64 = 18;
 
 /// Each of these has led to a false statement, with that damage.
-const ONCE_FALSE: [(u64, Damage); 18] = [
+const ONCE_FALSE: [(u64, Damage); 21] = [
     (930_011, Damage::Nothing),
     (930_002, Damage::CutLines),
     (930_087, Damage::CutLines),
@@ -39,6 +39,9 @@ const ONCE_FALSE: [(u64, Damage); 18] = [
     (930_165, Damage::Several),
     (930_130, Damage::OtherClocks),
     (940_179, Damage::OtherClocks),
+    (208_230_077, Damage::TimeWindow),
+    (208_230_388, Damage::Nothing),
+    (208_230_388, Damage::FromRestart),
     (930_190, Damage::OtherClocks),
     (940_013, Damage::CutLines),
     (940_031, Damage::Nothing),
