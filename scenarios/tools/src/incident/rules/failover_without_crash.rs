@@ -93,6 +93,9 @@ const SAVE: Blocker = Blocker {
 /// A process that wakes up handles what has arrived within this time, ms.
 const BURST_MS: i64 = 500;
 
+/// Lines within this time, ms, are from a few turns of the event loop.
+const AT_ONCE_MS: i64 = 20;
+
 /// A master that runs learns of its successor, or notices that it is alone, within about this time of the failover, ms.
 const NOTICES_MS: i64 = 1000;
 
@@ -418,8 +421,11 @@ impl Analysis {
                     .skip_while(|line| !refuses_successor(line, silence.back));
                 let reads_late =
                     before_request.any(|line| matches!(line.said, Said::ReplicaLost(_)));
+                // A cut that heals just after the master has noticed it gives the same lines, but not at once.
+                let stops_on_waking = (silence.stop)
+                    .is_some_and(|stop| silence.back.at_ms() - stop.at_ms() <= AT_ONCE_MS);
                 woke_ms - before_ms >= self.timeout.ms().unwrap_or(NOTICES_MS)
-                    && (reads_late || silence.stop.is_some())
+                    && (reads_late || stops_on_waking)
             }
         };
         (would_show_stop && is_late).then_some(Suspect::Process)

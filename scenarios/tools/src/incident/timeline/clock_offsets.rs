@@ -141,6 +141,10 @@ impl Group {
         if times.get(next).is_none_or(|it| *it > at_ms + MESSAGE_MS) {
             times.insert(next, at_ms);
         }
+        // A later time can be that of a voter that got the request late, which says nothing about its clock.
+        if matches!(event, Shared::Election(_)) {
+            times.truncate(1);
+        }
     }
 
     fn merge(&mut self, other: &Self, ahead_ms: i64) {

@@ -51,6 +51,7 @@ pub(super) fn terms(nodes: &Nodes) -> Vec<Term> {
         let mut cutter = Cutter::default();
         cutter.term.replica = who;
         for index in 0..node.lines.len() {
+            cutter.attempt(&node.lines[index], index);
             if node.has_only_warnings {
                 cutter.warning(&node.lines[index], index);
             }
@@ -74,7 +75,7 @@ struct Cutter {
     asked_until_ms: Option<i64>,
     /// The last line about a new address of a node.
     moved: Option<Line>,
-    /// When its master last refused a connection.
+    /// When its master last refused a connection, if that may still go on.
     refused_ms: Option<i64>,
     /// Whether it has not synced since its start. Its replication id can then be a random one.
     has_restarted: bool,
@@ -95,16 +96,27 @@ impl Cutter {
         self.is_candidate = false;
     }
 
+    /// A replica tries to connect each second. If its refusals just stop, a filter has removed what ended them, and that
+    /// can be another master.
+    fn attempt(&mut self, line: &Line, index: usize) {
+        let has_stopped = |ms: &mut i64| line.at_ms - *ms > WRITABLE_DELAY_MS;
+        let is_named = self.term.address.is_some() || self.term.id.is_some();
+        if self.refused_ms.take_if(has_stopped).is_some() && !is_named {
+            self.cut(index, false);
+        }
+        if line.said == (Said::CannotConnect { is_refused: true }) {
+            self.refused_ms = Some(line.at_ms);
+        }
+    }
+
     /// Warnings do not say that a replica has reached its master again, or has got another one. So each failure of a master
     /// is a term of its own.
     fn warning(&mut self, line: &Line, index: usize) {
-        let is_refused = (self.refused_ms).is_some_and(|ms| line.at_ms - ms <= WRITABLE_DELAY_MS);
         match line.said {
-            Said::CannotConnect { is_refused: true } => self.refused_ms = Some(line.at_ms),
             Said::LinkLost if line.role == Role::Replica && self.term.promotion.is_none() => {
                 self.cut(index, false)
             }
-            said if implies_mark(said) && !is_refused => self.cut(index, false),
+            said if implies_mark(said) && self.refused_ms.is_none() => self.cut(index, false),
             _ => {}
         }
     }
@@ -123,6 +135,9 @@ impl Cutter {
         }
         if line.may_hide(Topic::Mark) {
             self.unread_mark_ms = Some(line.at_ms);
+        }
+        if line.may_hide(Topic::Step) && !self.marks.is_empty() {
+            self.is_candidate = true;
         }
         match line.said {
             said if is_of_start(said) => self.has_restarted = true,
@@ -144,7 +159,9 @@ impl Cutter {
             said if line.role == Role::Master && (said == Said::LinkLost || line.is_cut()) => {
                 self.term.has_left = self.term.id.is_none()
             }
-            Said::Copies { history, .. } | Said::Adopts(history) => {
+            Said::Copies { history, .. } => self.term.history = Some(history),
+            // Later in a term, a new history is that of a successor, which the old master passes on.
+            Said::Adopts(history) if self.term.is_fresh && self.term.id.is_some() => {
                 self.term.history = Some(history)
             }
             Said::InSync { .. } => {

@@ -27,7 +27,7 @@ const INCIDENTS: Generated<'_> = Generated {
 const PAUSED_MASTER: u64 = 18;
 
 /// Each of these has led to a false statement, with that damage.
-const ONCE_FALSE: [(u64, Damage); 21] = [
+const ONCE_FALSE: [(u64, Damage); 30] = [
     (930_011, Damage::Nothing),
     (930_002, Damage::CutLines),
     (930_087, Damage::CutLines),
@@ -40,6 +40,15 @@ const ONCE_FALSE: [(u64, Damage); 21] = [
     (930_130, Damage::OtherClocks),
     (940_179, Damage::OtherClocks),
     (208_230_077, Damage::TimeWindow),
+    (208_230_127, Damage::Nothing),
+    (208_230_229, Damage::Grep),
+    (208_230_241, Damage::Nothing),
+    (208_230_243, Damage::Grep),
+    (208_230_261, Damage::OtherClocks),
+    (208_230_275, Damage::OnlyWarnings),
+    (208_230_275, Damage::CutLines),
+    (208_230_284, Damage::Nothing),
+    (208_230_373, Damage::CutLines),
     (208_230_388, Damage::Nothing),
     (208_230_388, Damage::FromRestart),
     (930_190, Damage::OtherClocks),
