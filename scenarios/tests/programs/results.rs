@@ -85,6 +85,7 @@ fn a_program_that_ends_before_the_first_fault_meets_no_limit_and_a_data_command_
         (command("100ms", "PING") + stall, Inconclusive),
         (command("3s", "CLIENT KILL TYPE normal"), Inconclusive),
         (command("3s", "SCRIPT FLUSH"), Inconclusive),
+        (command("3s", "FLUSHALL"), Inconclusive),
         (command("3s", "GET orders"), Pass),
         (command("3s", "INCRBY orders 0"), Pass),
     ] {
@@ -92,6 +93,24 @@ fn a_program_that_ends_before_the_first_fault_meets_no_limit_and_a_data_command_
         let done = drill(&text).client("shop", once).simulate(&|_| ()).unwrap();
         assert_eq!(done.summary.outcome, outcome, "{steps}");
     }
+}
+
+#[test]
+fn a_reshard_is_a_fault_although_another_step_reads_a_key_meanwhile() {
+    let text = "duration = '4s'\ncluster = { masters = 2, replicas-per-master = 0 }\nworkload.clients = []\n\
+        program = [{ name = 'shop' }]\nexpect.client.shop.write-gap = 'max < 1s'\n\
+        step = [{ at = '3s', move-slots = { slots = '9000-9099', from = 'm2', to = 'm1' } },\
+        { at = '3005ms', run = 'GET b', on = 'm1' }]";
+    let ends_early = |cluster: Cluster| async move {
+        let mut link = Link::to(0, &cluster);
+        for _ in 0..10 {
+            link.send("INCR b").await.unwrap();
+            pause(50).await;
+        }
+    };
+    let drill = Drill::parse(text).unwrap().client("shop", ends_early);
+    let done = drill.simulate(&|_| ()).unwrap();
+    assert_eq!(done.summary.outcome, Inconclusive);
 }
 
 #[test]

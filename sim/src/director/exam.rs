@@ -16,8 +16,7 @@ use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
 use crate::scenario::CrashKind;
-use crate::scenario::commands::is_harmless;
-use crate::scenario::effects::{Effect, Slots};
+use crate::scenario::commands::{is_harmless, is_of_data};
 use crate::scenario::words::list;
 
 /// The source of the one crash in an exam.
@@ -87,9 +86,7 @@ impl Director<'_> {
     pub(super) fn last_chance(&self, now_us: u64, world: &dyn World) -> Option<Exam> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
         // A write to a key cannot keep a cluster from recovering.
-        let is_known = |line: &str| {
-            is_harmless(line) || matches!(Effect::of(line), Effect::Writes(Slots::Named(_)))
-        };
+        let is_known = |line: &str| is_harmless(line) || is_of_data(line);
         let is_foreign = |step: &OpenStep| !step.action.commands().into_iter().all(is_known);
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)

@@ -5,6 +5,8 @@
 
 use redrill_node::formats::resp::split_args;
 
+use super::effects::{Effect, Slots};
+
 /// Keys and channels that begin like this belong to no client.
 pub const SPARE_KEYS: &str = "spare:";
 
@@ -94,11 +96,7 @@ pub fn only_asks(line: &str) -> bool {
 
 /// Whether a command writes only the keys that it names, on one node.
 pub(crate) fn is_of_data(line: &str) -> bool {
-    let name = line.split_whitespace().next().unwrap_or_default();
-    let flags = super::command_table::flags(&name.to_ascii_uppercase());
-    flags.is_some_and(|flags| flags.writes)
-        && !is_one_of("FLUSHALL, FLUSHDB, SWAPDB", line)
-        && !is_of_migration(line)
+    has_spare_keys(line) || matches!(Effect::of(line), Effect::Writes(Slots::Named(_)))
 }
 
 /// Whether a cluster must keep its promises after this command.

@@ -20,14 +20,16 @@ pub fn begins_fault(records: &[Record]) -> bool {
             Event::FaultBegan { .. } | Event::WeatherBegan { .. }
         );
     };
-    let events = later.iter().map(|record| &record.event);
-    let during = events.take_while(|event| **event != Event::FaultEnded { step });
-    let mut commands = during.filter_map(command).peekable();
-    commands.peek().is_none() || commands.any(|line| !only_asks(line) && !is_of_data(line))
+    let is_end = |record: &Record| record.event == Event::FaultEnded { step };
+    let during = &later[..later.iter().position(is_end).unwrap_or(later.len())];
+    // A reply names no step. But a step that only sends a command ends with its reply, and a reshard does not.
+    let only_sends = during.last().and_then(command).is_some();
+    let mut commands = during.iter().filter_map(command);
+    !only_sends || commands.any(|line| !only_asks(line) && !is_of_data(line))
 }
 
-fn command(event: &Event) -> Option<&str> {
-    let Event::Operator { command, .. } = event else {
+fn command(record: &Record) -> Option<&str> {
+    let Event::Operator { command, .. } = &record.event else {
         return None;
     };
     Some(command)
