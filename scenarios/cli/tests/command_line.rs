@@ -101,6 +101,8 @@ fn the_slots_of_a_node_with_an_error_are_not_said_to_lack_an_owner() {
     let folder = folder();
     for (keys, error) in [
         ("slots = ['0-16383']", "has no `address`"),
+        ("slots = ['0-16383'], address = 6379", "address = 6379"),
+        ("slots = true, address = '10.0.0.1:6379'", "slots = true"),
         (
             "slots = ['0-16384'], address = '10.0.0.1:6379'",
             "invalid range",

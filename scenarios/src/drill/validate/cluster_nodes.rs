@@ -41,7 +41,8 @@ pub(super) fn listed(
         let draft = NodeDraft::read(node, section.zones.is_some(), &mut zones, checker);
         drafts.extend(draft);
     }
-    let has_read_all = checker.diagnostics.count() == errors;
+    let has_read_all = checker.diagnostics.count() == errors
+        && (written.value.iter()).all(|node| node.value.unreadable.is_empty());
     if zones.is_empty() {
         zones.push("a".to_owned());
     }
