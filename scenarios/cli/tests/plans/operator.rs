@@ -203,7 +203,7 @@ impl Operator {
     pub(super) fn start(&self, extra: &str, arguments: &str) -> Ended {
         let starts = self.nodes.keys().map(|name| {
             format!(
-                "'Start {name} as'*) {} ;;\n",
+                "'Start {name} with'*) {} ;;\n",
                 self.step_command(&format!("restart = \"{name}\""))
             )
         });
@@ -211,9 +211,12 @@ impl Operator {
             "by_hand() {{ case $1 in\n{}esac; }}",
             starts.collect::<String>()
         );
+        // Work that the script cannot check is done at once too.
+        let confirm = r#"confirm() { by_hand "$@"; }"#;
         // A served node shows no file in INFO, although CONFIG REWRITE works.
-        let begin =
-            format!("\nhas_config_file() {{ :; }}\n{by_hand}\n{extra}\nbegin {arguments}\n");
+        let begin = format!(
+            "\nhas_config_file() {{ :; }}\n{by_hand}\n{confirm}\n{extra}\nbegin {arguments}\n"
+        );
         self.shell(&self.on_loopback(&self.script.replace("\nbegin \"$@\"\n", &begin)))
     }
 
