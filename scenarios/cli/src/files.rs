@@ -15,6 +15,7 @@ use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::reports::theme::Theme;
 use redrill::reports::{html, terminal, timeline};
 use redrill::sim::limits::TEXT_MB;
+use redrill::sim::scenario::{Step, StepAction, Trigger};
 use redrill::sim::trace::{Event, Trace};
 use redrill::sim::trace_io;
 use redrill::sim::words::list;
@@ -55,12 +56,10 @@ pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Dril
 /// Warns if nothing can fail in a drill: it probably lacks its steps.
 pub(crate) fn warn_without_fault(drill: &Drill) {
     let scenario = drill.scenario();
-    if scenario
-        .steps
-        .iter()
-        .all(|it| it.trigger == redrill::sim::scenario::Trigger::Before)
-        && scenario.weather.is_calm()
-        && !scenario.has_exam
+    let only_prepares = |step: &Step| {
+        step.trigger == Trigger::Before && !matches!(step.action, StepAction::Crash { .. })
+    };
+    if scenario.steps.iter().all(only_prepares) && scenario.weather.is_calm() && !scenario.has_exam
     {
         output::message(
             "warning: nothing fails in this drill, because it has no [[step]] and no [weather].\n\
