@@ -22,7 +22,7 @@ pub(crate) struct Example {
 }
 
 /// A refused rehearsal, a replica that has just been cut off, and an open slot with an unknown version.
-pub(crate) const ONCE_WRONG: [u64; 3] = [930_014, 930_076, 700_788];
+pub(crate) const ONCE_WRONG: [u64; 5] = [930_014, 930_076, 700_788, 208_230_587, 208_230_982];
 
 pub(crate) const EXAMPLES: [Example; 13] = [
     Example {

@@ -8,6 +8,7 @@ use redrill_sim::network::Port;
 use redrill_sim::scenario::{
     Cluster, CrashKind, NodeChange, Selector, Step, StepAction, StepExpectation, Trigger,
 };
+use rustc_hash::FxHashSet;
 
 use super::Checker;
 use super::cluster_nodes::slot_ranges;
@@ -154,6 +155,7 @@ fn causes(troubles: &[Trouble], lines: &[usize], cluster: &Cluster) -> Causes {
     for (condition, node) in states {
         let steps = causing(condition, cluster, node)
             .into_iter()
+            .chain(staying(condition, cluster, node))
             .map(|action| step(action, lines[node]));
         match condition.lacks_data() {
             true => causes.before_data.extend(steps),
@@ -298,6 +300,19 @@ fn causing(condition: Condition, cluster: &Cluster, node: usize) -> Vec<StepActi
             },
         ],
     }
+}
+
+/// After a restart, a replica also migrates to a master that has never had one. But our restart is only a means to cut its link.
+fn staying(condition: Condition, cluster: &Cluster, node: usize) -> Option<StepAction> {
+    let followed: FxHashSet<usize> = (cluster.nodes.iter())
+        .filter_map(|spec| spec.replica_of)
+        .collect();
+    let has_lone_master = (cluster.nodes.iter().enumerate())
+        .any(|(index, spec)| !spec.slots.is_empty() && !followed.contains(&index));
+    (condition.lacks_link() && has_lone_master).then(|| StepAction::Run {
+        command: "CONFIG SET cluster-migration-barrier 1000".to_owned(),
+        on: named(cluster, node),
+    })
 }
 
 pub(super) fn step(action: StepAction, line: usize) -> Step {
