@@ -200,7 +200,7 @@ impl Way {
         if let Some(node) = self.heir() {
             return self.fail_over(node);
         }
-        let node = self.find(Mover::must_move)?;
+        let node = self.last_replica()?;
         self.orphan = self.nodes[node].now.shard;
         if self.has_config || self.migrating.is_empty() {
             self.move_alone(node)
@@ -224,6 +224,21 @@ impl Way {
             )
         });
         first.map(|(node, _)| node)
+    }
+
+    /// Moves that lead to a shard without a replica only shift that gap. They come last, or a cycle would open a second one.
+    fn last_replica(&self) -> Option<usize> {
+        let masters = self.nodes.iter().filter(|it| it.now.is_master);
+        let mut lead_to_gap: Vec<_> = (masters.map(|it| it.now.shard))
+            .filter(|shard| self.replicas(*shard) == 0)
+            .collect();
+        while let Some(node) = self.find(|it| {
+            lead_to_gap.contains(&it.wanted.shard) && !lead_to_gap.contains(&it.now.shard)
+        }) {
+            lead_to_gap.push(self.nodes[node].now.shard);
+        }
+        self.find(|it| it.must_move() && !lead_to_gap.contains(&it.wanted.shard))
+            .or_else(|| self.find(Mover::must_move))
     }
 
     /// A replica that is to be the master of its shard, or else one that stays while its master must leave.
@@ -468,6 +483,30 @@ mod tests {
                 each.collect()
             })
         })
+    }
+
+    #[test]
+    fn a_cycle_ends_before_a_shard_gives_its_last_replica_to_one_without_any() {
+        let masters = (0..4).map(|shard| (shard, shard, true));
+        let replicas = [(1, 0, false), (2, 3, false), (3, 2, false)];
+        let each = masters.chain(replicas).enumerate();
+        let nodes = Vec::from_iter(each.map(|(index, (now, wanted, is_master))| {
+            let [now, wanted] = [now, wanted].map(|shard| Seat {
+                shard: Some(shard),
+                is_master,
+            });
+            Mover {
+                name: format!("n{index}"),
+                now,
+                wanted,
+                is_member: true,
+                may_stand: true,
+            }
+        }));
+        let drill = crate::Drill::parse("").unwrap();
+        let change = change(&nodes, &drill.layout(&[]).unwrap()).unwrap();
+        let moves = (change.acts()).filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
+        assert_eq!(Vec::from_iter(moves.map(|it| it.0)), ["n5", "n6", "n4"]);
     }
 
     proptest! {
