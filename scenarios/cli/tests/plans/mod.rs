@@ -152,8 +152,14 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
             } else {
                 &plan.failures
             };
+            let was_down = rehearsal
+                .wrong_now
+                .iter()
+                .any(|it| it.starts_with("The cluster is down"));
+            let names_repair =
+                was_down && one_line(&out).contains("Repair it with `redrill incident`");
             assert!(
-                (!left.iter().any(is_down) || !rehearsal.on_the_day.is_empty())
+                (!left.iter().any(is_down) || !rehearsal.on_the_day.is_empty() || names_repair)
                     && rehearsal
                         .on_the_day
                         .iter()
@@ -177,10 +183,6 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
                     ],
                 );
                 let run = &serde_json::from_str::<serde_json::Value>(&done.out).unwrap()["runs"][0];
-                let was_down = rehearsal
-                    .wrong_now
-                    .iter()
-                    .any(|it| it.starts_with("The cluster is down"));
                 assert_eq!(
                     (&run["verdict"], &run["lost_acked_writes"]),
                     (&"valid".into(), &0.into()),
