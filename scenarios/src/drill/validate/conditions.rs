@@ -152,11 +152,13 @@ fn causes(troubles: &[Trouble], lines: &[usize], cluster: &Cluster) -> Causes {
     }
     // A replica must be stuck before its master fails.
     states.sort();
+    let has_lone_master = has_lone_master(cluster);
     for (condition, node) in states {
-        let steps = causing(condition, cluster, node)
-            .into_iter()
-            .chain(staying(condition, cluster, node))
-            .map(|action| step(action, lines[node]));
+        let mut actions = causing(condition, cluster, node);
+        if has_lone_master && condition.lacks_link() {
+            actions.push(staying(cluster, node));
+        }
+        let steps = actions.into_iter().map(|action| step(action, lines[node]));
         match condition.lacks_data() {
             true => causes.before_data.extend(steps),
             false => causes.after_data.extend(steps),
@@ -302,17 +304,20 @@ fn causing(condition: Condition, cluster: &Cluster, node: usize) -> Vec<StepActi
     }
 }
 
-/// After a restart, a replica also migrates to a master that has never had one. But our restart is only a means to cut its link.
-fn staying(condition: Condition, cluster: &Cluster, node: usize) -> Option<StepAction> {
+fn has_lone_master(cluster: &Cluster) -> bool {
     let followed: FxHashSet<usize> = (cluster.nodes.iter())
         .filter_map(|spec| spec.replica_of)
         .collect();
-    let has_lone_master = (cluster.nodes.iter().enumerate())
-        .any(|(index, spec)| !spec.slots.is_empty() && !followed.contains(&index));
-    (condition.lacks_link() && has_lone_master).then(|| StepAction::Run {
+    (cluster.nodes.iter().enumerate())
+        .any(|(index, spec)| !spec.slots.is_empty() && !followed.contains(&index))
+}
+
+/// After a restart, a replica also migrates to a master that has never had one. But our restart is only a means to cut its link.
+fn staying(cluster: &Cluster, node: usize) -> StepAction {
+    StepAction::Run {
         command: "CONFIG SET cluster-migration-barrier 1000".to_owned(),
         on: named(cluster, node),
-    })
+    }
 }
 
 pub(super) fn step(action: StepAction, line: usize) -> Step {
