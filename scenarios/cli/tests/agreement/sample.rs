@@ -21,7 +21,8 @@ pub(crate) struct Example {
     fits: fn(&Case) -> bool,
 }
 
-/// A refused rehearsal, a replica that has just been cut off, and an open slot with an unknown version.
+/// A refused rehearsal, a replica that has just been cut off, an open slot with an unknown version, a drill that
+/// begins with a replaced master, and a replica that is out of sync beside a master without any.
 pub(crate) const ONCE_WRONG: [u64; 5] = [930_014, 930_076, 700_788, 208_230_587, 208_230_982];
 
 pub(crate) const EXAMPLES: [Example; 13] = [

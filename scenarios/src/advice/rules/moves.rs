@@ -228,16 +228,16 @@ impl Way {
 
     /// Moves that lead to a shard without a replica only shift that gap. They come last, or a cycle would open a second one.
     fn last_replica(&self) -> Option<usize> {
-        let masters = self.nodes.iter().filter(|it| it.now.is_master);
-        let mut lead_to_gap: Vec<_> = (masters.map(|it| it.now.shard))
+        let masters = self.nodes.iter().filter(|mover| mover.now.is_master);
+        let mut lead_to_gap: Vec<_> = (masters.map(|master| master.now.shard))
             .filter(|shard| self.replicas(*shard) == 0)
             .collect();
-        while let Some(node) = self.find(|it| {
-            lead_to_gap.contains(&it.wanted.shard) && !lead_to_gap.contains(&it.now.shard)
+        while let Some(node) = self.find(|mover| {
+            lead_to_gap.contains(&mover.wanted.shard) && !lead_to_gap.contains(&mover.now.shard)
         }) {
             lead_to_gap.push(self.nodes[node].now.shard);
         }
-        self.find(|it| it.must_move() && !lead_to_gap.contains(&it.wanted.shard))
+        self.find(|mover| mover.must_move() && !lead_to_gap.contains(&mover.wanted.shard))
             .or_else(|| self.find(Mover::must_move))
     }
 
@@ -506,7 +506,8 @@ mod tests {
         let drill = crate::Drill::parse("").unwrap();
         let change = change(&nodes, &drill.layout(&[]).unwrap()).unwrap();
         let moves = (change.acts()).filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
-        assert_eq!(Vec::from_iter(moves.map(|it| it.0)), ["n5", "n6", "n4"]);
+        let order = Vec::from_iter(moves.map(|(node, _)| node));
+        assert_eq!(order, ["n5", "n6", "n4"]);
     }
 
     proptest! {
