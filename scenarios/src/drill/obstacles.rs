@@ -111,7 +111,7 @@ pub(super) struct FirstFailure {
 }
 
 pub(super) fn first_failure(scenario: &Scenario) -> Option<FirstFailure> {
-    let (index, step) = first_step(scenario).filter(|_| scenario.weather.is_calm())?;
+    let (index, step) = first_step(scenario)?;
     let Trigger::At { at_us, jitter_us } = step.trigger else {
         return None;
     };
@@ -144,7 +144,8 @@ pub(super) fn first_failure(scenario: &Scenario) -> Option<FirstFailure> {
     })
 }
 
-/// The step that meets the cluster as the drill describes it. An operator or a restart may change the rest of the story.
+/// The step that meets the cluster as the drill describes it. An operator or a restart may change the rest of the story,
+/// and the weather may have changed the roles before.
 fn first_step(scenario: &Scenario) -> Option<(usize, &Step)> {
     let at_us = |step: &Step| match step.trigger {
         Trigger::At { at_us, .. } => Some(at_us),
@@ -160,7 +161,7 @@ fn first_step(scenario: &Scenario) -> Option<(usize, &Step)> {
         .any(|it| it.open().is_task() && !it.is_waiting())
         || !scenario.deployment.supervisors.is_empty();
     let is_damaged = steps().any(|it| it.1.trigger == Trigger::Before && !it.1.action.is_waiting());
-    (!is_helped && !is_damaged).then_some((index, step))
+    (!is_helped && !is_damaged && scenario.weather.is_calm()).then_some((index, step))
 }
 
 /// The sets of nodes that a step can take away: one, or one for each node that chance can pick.
