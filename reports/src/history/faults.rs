@@ -148,7 +148,11 @@ impl Faults {
         let new = self
             .on(node, FaultKind::affects_links)
             .filter(|fault| fault.began_us == model.now_us());
-        new.or_else(|| Some(self.sources.get(&model.connectivity.cut_by(node)?)?.0))
+        let source = model.connectivity.cut_by(node);
+        let worst = source.and_then(|source| Some(self.sources.get(&source)?.0));
+        new.into_iter()
+            .chain(worst)
+            .max_by_key(|fault| fault.began_us)
     }
 
     /// The fault because of which a node does not answer.

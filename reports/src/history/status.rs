@@ -143,7 +143,13 @@ impl Nodes {
                 .last()
                 .filter(|last| !last.span.has_ended());
             let fault = absence.and_then(|absence| absence.fault);
-            let cut = || self.faults.cutting(model, replica);
+            // A partition cuts some link of every node.
+            let is_linked =
+                self.reaches(model, replica, node) && self.reaches(model, node, replica);
+            let cut = || {
+                let fault = self.faults.cutting(model, replica);
+                fault.filter(|fault| !is_linked || fault.kind == FaultKind::Degrade)
+            };
             let resync = || self.faults.on(replica, |kind| kind == FaultKind::Resync);
             fault.or_else(cut).or_else(resync)
         };

@@ -234,16 +234,17 @@ impl Connectivity {
         clients
     }
 
-    /// The last active fault that cuts a link of this node, or else the last one that disturbs its links in another way.
+    /// The last active fault that cuts a link of this node, or else the last one that disturbs its links in another way. Of
+    /// faults that began together, it is the one that cuts most.
     #[must_use]
     pub fn cut_by(&self, node: NodeNumber) -> Option<FaultSource> {
-        let cuts =
-            |fault: &ActiveFault| (fault.cut.iter()).any(|(from, to)| *from == node || *to == node);
+        let is_own = |(from, to): &&Pair| *from == node || *to == node;
+        let cuts = |fault: &ActiveFault| fault.cut.iter().filter(is_own).count();
         let disturbs =
             |fault: &ActiveFault| fault.fault.affects_links() && fault.nodes.contains(&node);
-        let faults = self.active.iter().filter(|it| cuts(it) || disturbs(it));
+        let faults = self.active.iter().filter(|it| cuts(it) > 0 || disturbs(it));
         faults
-            .max_by_key(|it| (cuts(it), it.began_us))
+            .max_by_key(|it| (cuts(it) > 0, it.began_us, cuts(it)))
             .map(|it| it.source)
     }
 
