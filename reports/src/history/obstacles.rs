@@ -167,20 +167,24 @@ impl History<'_> {
 
     /// Those that followed a master until they lost their `nodes.conf`, before this time.
     fn wiped_replicas(&self, master: NodeNumber, until_us: u64) -> Vec<NodeNumber> {
-        let all = (0..).zip(&self.trace.header.nodes);
-        let wiped = all.filter(|(node, info)| {
+        let all = 0..self.trace.header.nodes.len() as NodeNumber;
+        let wiped = all.filter(|node| {
             let before = self
                 .nodes
                 .absences_during(*node, Span::new(0, until_us))
                 .iter();
             before
                 .filter(|absence| absence.is_displaced)
-                .any(|absence| {
-                    let followed = self.elections.followed.until(*node, absence.span.from_us);
-                    followed.last().map_or(info.replica_of, |(_, own)| *own) == Some(master)
-                })
+                .any(|absence| self.master_of(*node, absence.span.from_us) == Some(master))
         });
-        wiped.map(|(node, _)| node).collect()
+        wiped.collect()
+    }
+
+    /// In the node's own view.
+    pub(crate) fn master_of(&self, node: NodeNumber, at_us: u64) -> Option<NodeNumber> {
+        let first = self.trace.header.nodes[usize::from(node)].replica_of;
+        let followed = self.elections.followed.until(node, at_us);
+        followed.last().map_or(first, |(_, master)| *master)
     }
 
     /// If the quorum and all replicas were there at the end, and no replica would ever have asked for votes.

@@ -83,12 +83,21 @@ impl Injected {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub(crate) struct Victims {
     pub(crate) masters: Nodes,
+    pub(crate) replicas: Nodes,
+    /// They have neither slots nor a master.
     pub(crate) others: Nodes,
     pub(crate) clients: Vec<ClientNumber>,
     /// If they are all nodes of one zone.
     pub(crate) zone: Option<String>,
     /// How many the cluster has.
     pub(crate) zones: usize,
+}
+
+impl Victims {
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &NodeNumber> {
+        let all = self.masters.iter().chain(&self.replicas);
+        all.chain(&self.others)
+    }
 }
 
 #[derive(Clone, PartialEq, Debug)]

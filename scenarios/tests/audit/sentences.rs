@@ -339,7 +339,7 @@ pub(crate) fn names(text: &str) -> Vec<&str> {
 pub(crate) fn is_name(word: &str) -> bool {
     matches!(
         word.as_bytes(),
-        [b'm' | b'r', b'1'..=b'5'] | [b'r', b'1'..=b'5', b'a' | b'b']
+        [b'm' | b'r' | b's', b'1'..=b'5'] | [b'r', b'1'..=b'5', b'a' | b'b']
     )
 }
 

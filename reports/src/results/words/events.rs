@@ -22,7 +22,7 @@ impl StoryFact {
         {
             nodes
         } else if let Self::Fault(Injected::Restart(victims)) = self
-            && victims.others.is_empty()
+            && victims.nodes().count() == victims.masters.len()
         {
             &victims.masters
         } else {

@@ -93,7 +93,7 @@ impl Names {
 
     /// `m1, r2 and client c1`
     pub(super) fn hosts(&self, victims: &Victims) -> Who {
-        let nodes = victims.masters.iter().chain(&victims.others);
+        let nodes = victims.nodes();
         let mut names: Vec<String> = nodes.map(|node| self.node(*node).to_owned()).collect();
         let count = names.len() + victims.clients.len();
         let clients = self.clients("client", &victims.clients);
@@ -108,8 +108,13 @@ impl Names {
 
     /// `masters m1 and m3, and replica r2`
     pub(super) fn roles(&self, victims: &Victims) -> String {
-        let groups = [("master", &victims.masters), ("replica", &victims.others)].into_iter();
+        let groups = [
+            ("master", &victims.masters),
+            ("replica", &victims.replicas),
+            ("node", &victims.others),
+        ];
         let mut parts: Vec<String> = groups
+            .into_iter()
             .filter(|(_, nodes)| !nodes.is_empty())
             .map(|(role, nodes)| format!("{role}{} {}", plural(nodes.len()), self.nodes(nodes)))
             .collect();
@@ -124,7 +129,7 @@ impl Names {
 
     /// As the subject of a sentence.
     pub(super) fn subject(&self, victims: &Victims) -> Who {
-        let count = victims.masters.len() + victims.others.len();
+        let count = victims.nodes().count();
         match &victims.zone {
             Some(zone) => Who::new(format!("Zone {zone} ({})", self.roles(victims)), 1),
             None if count == self.nodes.len() && count > 1 => {

@@ -145,7 +145,7 @@ impl Log<'_> {
         let sides: BTreeSet<&BTreeSet<u16>> = lost_peers.values().collect();
         let [one, other] = <[_; 2]>::try_from(sides.into_iter().collect::<Vec<_>>()).ok()?;
         let mut sides = [one, other].map(|side| self.victims(side, at_us));
-        sides.sort_by_key(|side| (side.masters.len() + side.others.len(), side.masters.len()));
+        sides.sort_by_key(|side| (side.nodes().count(), side.masters.len()));
         let [smaller, larger] = sides;
         let header = &self.history.trace.header;
         let is_complete = one.len() + other.len() == header.nodes.len() + header.clients.len();
@@ -161,8 +161,12 @@ impl Log<'_> {
         let header = &self.history.trace.header;
         let first_client = header.nodes.len() as u16;
         let nodes: Vec<NodeNumber> = hosts.range(..first_client).copied().collect();
-        let owners = self.history.slots.owners(at_us.saturating_sub(1));
-        let (masters, others) = nodes.iter().partition(|node| owners.contains(node));
+        let before_us = at_us.saturating_sub(1);
+        let owners = self.history.slots.owners(before_us);
+        let (masters, rest): (_, Vec<_>) = nodes.iter().partition(|node| owners.contains(node));
+        let (replicas, others) = rest
+            .into_iter()
+            .partition(|node| self.history.master_of(*node, before_us).is_some());
         let zone = nodes
             .first()
             .map(|first| header.nodes[usize::from(*first)].zone)
@@ -175,6 +179,7 @@ impl Log<'_> {
             });
         Victims {
             masters,
+            replicas,
             others,
             clients: hosts
                 .range(first_client..)

@@ -216,7 +216,7 @@ fn for_delay(delay: &Delay, impact: &Impact) -> Option<Remedy> {
         Obstacle::ReplicasAbsent | Obstacle::ReplicasInMinority => delay
             .missing
             .iter()
-            .all(|replica| victims.is_some_and(|hit| hit.others.contains(replica)))
+            .all(|replica| victims.is_some_and(|hit| hit.replicas.contains(replica)))
             .then_some(placement(Remedy::SeparateReplicas))?,
         Obstacle::Busy => Remedy::KillScript,
         Obstacle::Replicas(replicas) => match replicas[..] {
@@ -258,8 +258,8 @@ fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
 }
 
 /// After a larger failure, a shard can lack replicas although it had enough for any single one.
-const fn is_single(hit: &Victims) -> bool {
-    hit.masters.len() + hit.others.len() == 1 || hit.zone.is_some()
+fn is_single(hit: &Victims) -> bool {
+    hit.nodes().count() == 1 || hit.zone.is_some()
 }
 
 fn for_aside(aside: &Aside, episode: &Episode<'_>) -> Option<Remedy> {
