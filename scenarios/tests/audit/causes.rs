@@ -296,19 +296,16 @@ impl Claim<'_> {
             again.at_ms,
             |fact| matches!(fact, Fact::ElectionStarted { master, .. } if other.log.state(at_ms).masters(shard).any(|own| other.trace.header.nodes[usize::from(own)].id == *master)),
         );
+        let at_end = other.log.state(again.at_ms - 1.0);
+        let is_still_stopped = self.nodes().iter().any(|node| {
+            at_end.stopped.contains(node) && !at_end.masters(shard).any(|master| master == *node)
+        });
         Some(match self.cause {
             Because::TooEarly | Because::ElectionRetry if has_asked || again.because.is_empty() => {
                 confirmed_if(has_asked)
             }
-            // A later `scale-down` does the work of one that we have dropped.
-            Because::ReplicaAbsent
-                if self
-                    .nodes()
-                    .iter()
-                    .any(|node| other.log.state(again.at_ms - 1.0).stopped.contains(node)) =>
-            {
-                Finding::LeftOut
-            }
+            // Another `scale-down` does the work of one that we have dropped.
+            Because::ReplicaAbsent | Because::NoQuorum if is_still_stopped => Finding::LeftOut,
             _ if again.because.contains(&self.cause) => Finding::Refuted,
             _ if again.because.is_empty() => Finding::LeftOut,
             _ => Finding::Replaced,

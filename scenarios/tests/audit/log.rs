@@ -142,6 +142,8 @@ pub(crate) struct Log {
     pub(crate) operations: Vec<Operation>,
     pub(crate) wins: Vec<Win>,
     pub(crate) faults: Vec<Fault>,
+    /// When the table of a node gave slots an owner, as the bits of that time.
+    claims: BTreeSet<(u16, u64)>,
     pub(crate) has_crash: bool,
     pub(crate) has_missed_step: bool,
 }
@@ -158,6 +160,17 @@ impl Log {
         let moved = moved_slots(trace);
         let nodes = &trace.header.nodes;
         let mut log = Self::at_start(&trace.header);
+        let claims = trace
+            .records
+            .iter()
+            .filter_map(|record| match record.event {
+                Event::Node {
+                    node,
+                    fact: Fact::SlotsOwned { .. },
+                } => Some((node, ms(record.at_us).to_bits())),
+                _ => None,
+            });
+        log.claims = claims.collect();
         for record in &trace.records {
             let Event::Operation(operation) = &record.event else {
                 log.observe(&record.event, ms(record.at_us));
@@ -281,8 +294,10 @@ impl Log {
                 master, epoch, how, ..
             } => {
                 let old = self.ids[master];
+                // In Valkey, a master without slots can be replaced too.
+                let takes_slots = self.claims.contains(&(node, at.to_bits()));
                 let shards = &mut self.change(at).shards;
-                let shard = shards.get(&old).copied();
+                let shard = shards.get(&old).copied().filter(|_| takes_slots);
                 shards.extend(shard.map(|shard| (node, shard)));
                 let how = format!("{how:?}").to_lowercase();
                 self.wins.push(Win {
