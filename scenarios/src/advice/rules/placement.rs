@@ -17,6 +17,8 @@ const LOOPBACK: &str = "The nodes know each other by loopback addresses, which n
 
 /// The weights of what can be wrong. One failure that stops the cluster is worth more than any number of moves.
 const STOPS: u64 = 1000;
+/// No order of moves leads there with one shard at a time.
+const HAS_NO_WAY: u64 = 1000 * STOPS;
 const SHARD_IS_LOST: u64 = 100;
 const LACKS_REPLICAS: u64 = 30;
 /// It has no harm of its own, but leads the search towards a placement with a majority.
@@ -222,6 +224,9 @@ impl Search {
     fn harm_of_shard(&self, members: &[(&Seat, &Node)], stops: &mut [bool]) -> u64 {
         let (master, replicas) = (members[0].1, &members[1..]);
         let mut harm = STOPS * u64::from(!replicas.iter().any(|it| it.1.may_stand));
+        // If a lone master changes places with a replica, its own shard and the other one lack a replica while it copies.
+        let is_newcomer = members[0].0.shard != master.first.shard;
+        harm += HAS_NO_WAY * u64::from(is_newcomer && replicas.is_empty());
         harm += STOPS
             * u64::from(self.needs > 0)
             * (self.needs + 1).saturating_sub(replicas.len()) as u64;
@@ -386,4 +391,25 @@ impl Search {
         }
         Some(change.then(&moves))
     }
+}
+
+#[test]
+fn a_lone_master_does_not_change_places_with_the_only_replica_of_another_shard() {
+    // With r3 in the place of m1, only one host would have masters without a replica.
+    let drill = "cluster.node = [
+        { name = 'm1', address = '192.0.2.1:7000', slots = '0-3999' },
+        { name = 'm2', address = '192.0.2.2:7000', slots = '4000-7999' },
+        { name = 'm3', address = '192.0.2.3:7000', slots = '8000-11999' },
+        { name = 'm4', address = '192.0.2.4:7000', slots = '12000-13999' },
+        { name = 'm5', address = '192.0.2.5:7000', slots = '14000-16383' },
+        { name = 'r3', address = '192.0.2.2:7001', replica-of = 'm3' },
+        { name = 'r4', address = '192.0.2.6:7000', replica-of = 'm4' },
+        { name = 'r5', address = '192.0.2.7:7000', replica-of = 'm5' },
+    ]";
+    let layout = crate::Drill::parse(drill).unwrap().layout(&[]).unwrap();
+    let change = of_existing(&layout);
+    let acts = change.iter().flat_map(Change::acts);
+    let moved = acts.filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
+    let moved = Vec::from_iter(moved.map(|(node, _)| node));
+    assert!(!moved.contains(&"m1"), "{moved:?}");
 }
