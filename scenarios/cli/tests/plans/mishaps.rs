@@ -141,7 +141,7 @@ impl Mishap {
                 );
                 first.assert(1, "To go on");
                 operator.sleep(10);
-                operator.restart(node);
+                operator.cause_and_sleep(&format!("restart = '{node}'"));
                 operator.start("", "").assert(1, &operator.shown_name(node));
                 // It cannot reach the promise if a replica has taken over.
                 return operator.start("PATIENCE=60", "--accept");

@@ -131,6 +131,30 @@ fn in_words(rehearsal: &Rehearsal) -> String {
     )
 }
 
+/// Runs the plan from its files, and returns that run.
+#[track_caller]
+fn applied_without_loss(folder: &Path, out: &str) -> serde_json::Value {
+    // The search has only seen the seeds 0 and 1.
+    let command = [
+        "run",
+        "o/plan/apply.toml",
+        "--seed",
+        "7",
+        "--format",
+        "json",
+    ];
+    let mut result: serde_json::Value =
+        serde_json::from_str(&redrill(folder, &command).out).unwrap();
+    let run = result["runs"][0].take();
+    assert_eq!(
+        (&run["verdict"], &run["lost_acked_writes"]),
+        (&"valid".into(), &0.into()),
+        "{out}{}",
+        run["unknowns"]
+    );
+    run
+}
+
 #[test]
 fn a_plan_runs_from_its_files_and_loses_no_key() {
     let seeds = &[0, 1, 2][..crate::support::short_or_long(1, 3)];
@@ -170,25 +194,7 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
                 assert_passes_shellcheck(&script(&folder));
                 assert!(!plan.cost.contains("shards at once"), "{out}");
                 faults::assert_named(seed, &rehearsal, folder.path(), &out);
-                // The search has only seen the seeds 0 and 1.
-                let done = redrill(
-                    folder.path(),
-                    &[
-                        "run",
-                        "o/plan/apply.toml",
-                        "--seed",
-                        "7",
-                        "--format",
-                        "json",
-                    ],
-                );
-                let run = &serde_json::from_str::<serde_json::Value>(&done.out).unwrap()["runs"][0];
-                assert_eq!(
-                    (&run["verdict"], &run["lost_acked_writes"]),
-                    (&"valid".into(), &0.into()),
-                    "{out}{}",
-                    run["unknowns"]
-                );
+                let run = applied_without_loss(folder.path(), &out);
                 assert!(
                     run["lost_shards"].is_null()
                         || was_down && plan.cost.contains("without its keys"),
@@ -311,7 +317,12 @@ fn assert_restart_keeps_promises(
         .unwrap();
     let name = restart.name.in_drill();
     let master = name.split(' ').next().unwrap();
-    operator.cause(&format!("crash = '{master}'\nrestart-after = '500ms'"));
+    let crash = format!("crash = '{master}'\nrestart-after = '500ms'");
+    if plan.nodes.iter().all(|node| node.state.is_none()) {
+        operator.cause(&crash);
+    } else {
+        operator.cause_and_sleep(&crash);
+    }
     assert!(
         !out.contains("CONFIG SET appendonly yes")
             || operator
@@ -370,6 +381,16 @@ fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
         steps.concat().contains("fix_slots") && steps[steps.len() - 1].ends_with(" pause 2"),
         "{out}"
     );
+}
+
+#[test]
+fn a_plan_for_a_master_that_refuses_writes_runs_from_its_files() {
+    let cluster = SAME_HOST.replace("replica-of = 'm3'", "replica-of = 'm2'");
+    let (_, out, folder) = planned(&format!(
+        "{cluster}appendonly = 'yes'\nmin-replicas-to-write = 1"
+    ));
+    assert!(out.contains("m3 refuses writes"), "{out}");
+    applied_without_loss(folder.path(), &out);
 }
 
 /// Each shard is on one host, so the plan moves all three replicas. Keys of `[config]` can follow.

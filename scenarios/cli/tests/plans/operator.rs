@@ -262,10 +262,9 @@ impl Operator {
         );
     }
 
-    /// We cannot wait until the cluster is healthy, because it may have been damaged before the plan.
-    pub(super) fn restart(&self, node: &str) {
-        let step = format!("restart = '{node}'");
-        assert_eq!(self.served.post("/steps", &step).0, 200);
+    /// For a cluster that may have been damaged before the plan, and so never becomes healthy.
+    pub(super) fn cause_and_sleep(&self, step: &str) {
+        assert_eq!(self.served.post("/steps", step).0, 200);
         self.sleep(15);
     }
 

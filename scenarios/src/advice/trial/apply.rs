@@ -8,6 +8,7 @@ use redrill_reports::rehearsal::Loss;
 use redrill_reports::text::rough_time;
 use redrill_sim::dead_ends::unwritable;
 use redrill_sim::fault::Settling;
+use redrill_sim::judge::cluster_state::Stop;
 use redrill_sim::scenario::{NodeSpec, Scenario, passwords};
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::NodeInfo;
@@ -64,8 +65,12 @@ impl Application {
         let layout = prepared(before, change)?;
         let running = layout.running();
         let (first, steps) = change.steps(layout.name(*running.first().ok_or("no node runs")?));
-        let drill = loaded(&layout, limit_us(&layout.scenario, change), &[])
+        let mut drill = loaded(&layout, limit_us(&layout.scenario, change), &[])
             .set("question", "What does it cost to apply the plan?");
+        // Without this limit, a run whose writes fail before its first step is inconclusive.
+        if lacks_replicas(&layout) {
+            drill = drill.set("expect.failed-operations", "max <= 100%");
+        }
         let drill = steps
             .into_iter()
             .fold(
@@ -164,6 +169,13 @@ impl Application {
         }
         with_patches(after.with_hosts(&seen.hosts)?, &self.change)
     }
+}
+
+/// Whether a master refuses writes for `min-replicas-to-write`.
+fn lacks_replicas(layout: &Layout) -> bool {
+    let state = layout.state();
+    let mut masters = state.owners();
+    masters.any(|master| state.is_stopped_by(master, Stop::TooFewReplicas))
 }
 
 /// The cluster as if its pods had what a change gives them. Nothing runs.
