@@ -42,8 +42,8 @@ jobs:
 
   report:
     needs: long
-    # A job that reaches its time limit counts as cancelled, not as failed.
-    if: always() && needs.long.result != 'success'
+    # A job that reaches its time limit counts as cancelled, not as failed. `cancelled()` is only about the whole run.
+    if: ${{ !cancelled() && needs.long.result != 'success' }}
     runs-on: ubuntu-24.04
     permissions:
       issues: write
