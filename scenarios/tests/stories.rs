@@ -669,3 +669,28 @@ fn a_client_that_writes_rarely_does_not_prolong_an_outage() {
     );
     assert!(!text.contains("was not over"), "{text}");
 }
+
+#[test]
+fn the_story_of_a_zone_calls_a_spare_node_no_replica() {
+    let keys = "cluster = { zones = ['a', 'b', 'c'], spares = 1 }\nstep = [{ at = '2s', crash = 'zone:a' }]";
+    let story = told(&drill(keys));
+    assert!(story.contains(", and node s1) is killed"), "{story}");
+}
+
+#[test]
+fn a_master_that_is_down_from_the_start_may_be_replaced_during_the_drill() {
+    let keys = "config.cluster-replica-validity-factor = 0
+        step = [{ at = '1s', on = 'r2', run = 'CLUSTER FAILOVER TAKEOVER' }]
+        cluster.node = [
+            { name = 'm1', address = '192.0.2.1:6379', slots = '0-5460' },
+            { name = 'm2', address = '192.0.2.2:6379', slots = '5461-10922', state = 'down' },
+            { name = 'm3', address = '192.0.2.3:6379', slots = '10923-16383', state = 'down' },
+            { name = 'r2', address = '192.0.2.4:6379', replica-of = 'm2' },
+            { name = 'r3', address = '192.0.2.5:6379', replica-of = 'm3' },
+        ]";
+    let story = told(&drill(keys));
+    assert!(
+        story.contains("r3 wins the election") && story.contains("PASS"),
+        "{story}"
+    );
+}

@@ -59,6 +59,10 @@ impl Layout {
         match trouble.condition {
             None => {}
             Some(Condition::Stuck) => member.seen.stands = Some(false),
+            Some(Condition::CutOff) => {
+                member.link = Ok(Link::Never);
+                member.seen.stands = Some(false);
+            }
             Some(Condition::OutOfSync | Condition::Empty | Condition::NoMasterauth) => {
                 member.link = Ok(Link::Never)
             }

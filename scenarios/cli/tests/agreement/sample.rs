@@ -22,8 +22,16 @@ pub(crate) struct Example {
 }
 
 /// A refused rehearsal, a replica that has just been cut off, an open slot with an unknown version, a drill that
-/// begins with a replaced master, and a replica that is out of sync beside a master without any.
-pub(crate) const ONCE_WRONG: [u64; 5] = [930_014, 930_076, 700_788, 208_230_587, 208_230_982];
+/// begins with a replaced master, a replica that is out of sync beside a master without any, and one that is cut off with a
+/// validity factor of 0.
+pub(crate) const ONCE_WRONG: [u64; 6] = [
+    930_014,
+    930_076,
+    700_788,
+    208_230_587,
+    208_230_982,
+    208_230_017,
+];
 
 pub(crate) const EXAMPLES: [Example; 13] = [
     Example {

@@ -6,7 +6,7 @@
 use redrill_node::SlotRange;
 use redrill_sim::network::Port;
 use redrill_sim::scenario::{
-    Cluster, CrashKind, NodeChange, Selector, Step, StepAction, StepExpectation, Trigger,
+    Cluster, CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
 };
 use rustc_hash::FxHashSet;
 
@@ -26,7 +26,9 @@ pub(crate) enum Condition {
     Stuck,
     /// A replica that cannot connect to its master.
     OutOfSync,
-    /// The same, and it has never had any data.
+    /// Out of sync and stuck. With a validity factor of 0, old data alone would not keep it from an election.
+    CutOff,
+    /// Out of sync, and it has never had any data.
     Empty,
     /// Empty, because it lacks the password of its master.
     NoMasterauth,
@@ -38,11 +40,12 @@ pub(crate) enum Condition {
 }
 
 impl Condition {
-    pub(crate) const WORDS: [(&'static str, Self); 7] = [
+    pub(crate) const WORDS: [(&'static str, Self); 8] = [
         ("down", Self::Down),
         ("gone", Self::Gone),
         ("replaced", Self::Replaced),
         ("out-of-sync", Self::OutOfSync),
+        ("cut-off", Self::CutOff),
         ("empty", Self::Empty),
         ("no-masterauth", Self::NoMasterauth),
         ("stuck", Self::Stuck),
@@ -61,7 +64,7 @@ impl Condition {
 
     /// Whether it is a replica that cannot connect to its master.
     pub(crate) const fn lacks_link(self) -> bool {
-        matches!(self, Self::OutOfSync) || self.lacks_data()
+        matches!(self, Self::OutOfSync | Self::CutOff) || self.lacks_data()
     }
 
     pub(crate) const fn lacks_data(self) -> bool {
@@ -93,13 +96,21 @@ pub(super) struct Causes {
 }
 
 impl Causes {
-    pub(super) fn add_to(self, steps: &mut Vec<Step>) {
+    pub(super) fn add_to(self, scenario: &mut Scenario) {
+        let steps = &mut scenario.steps;
         let is_data = |step: &Step| {
             step.trigger == Trigger::Before && matches!(step.action, StepAction::Preload { .. })
         };
         let index = steps.iter().position(is_data).unwrap_or(steps.len());
         steps.splice(index..index, self.before_data);
-        steps.extend(self.after_data);
+        for step in self.after_data {
+            let is_crash = matches!(step.action, StepAction::Crash { .. });
+            scenario.steps.push(step);
+            // The drill only says that the node is down. A later step may make its failover possible.
+            if is_crash {
+                scenario.accept_any_outcome(scenario.steps.len() - 1);
+            }
+        }
     }
 }
 
@@ -284,6 +295,10 @@ fn causing(condition: Condition, cluster: &Cluster, node: usize) -> Vec<StepActi
             command: "CONFIG SET cluster-replica-no-failover yes".to_owned(),
             on: target,
         }],
+        Condition::CutOff => [Condition::OutOfSync, Condition::Stuck]
+            .into_iter()
+            .flat_map(|part| causing(part, cluster, node))
+            .collect(),
         // After a restart, a replica has never been connected, which counts as the oldest data.
         Condition::OutOfSync | Condition::Empty | Condition::NoMasterauth => vec![
             StepAction::Block {
@@ -320,11 +335,10 @@ fn staying(cluster: &Cluster, node: usize) -> StepAction {
     }
 }
 
-pub(super) fn step(action: StepAction, line: usize) -> Step {
+pub(super) const fn step(action: StepAction, line: usize) -> Step {
     Step {
         trigger: Trigger::Before,
-        expectation: matches!(action, StepAction::Crash { .. })
-            .then_some(StepExpectation::NoFailover),
+        expectation: None,
         action,
         lasts_us: None,
         optional: false,

@@ -268,7 +268,7 @@ pub(super) fn scenario(
         scenario.accept_any_outcome(index);
     }
     let next_start = next_start::apply(drill.next_start.as_ref(), &mut scenario, &mut checker);
-    causes.add_to(&mut scenario.steps);
+    causes.add_to(&mut scenario);
     next_start.add_steps(&mut scenario);
     report_newer_values(drill, &scenario.engines(), &mut checker);
     if !checker.diagnostics.any() {
