@@ -86,6 +86,7 @@ fn a_program_that_ends_before_the_first_fault_meets_no_limit_and_a_data_command_
         (command("3s", "CLIENT KILL TYPE normal"), Inconclusive),
         (command("3s", "SCRIPT FLUSH"), Inconclusive),
         (command("3s", "FLUSHALL"), Inconclusive),
+        (command("3s", r#"EVAL "return 1" 1 spare:b"#), Inconclusive),
         (command("3s", "GET orders"), Pass),
         (command("3s", "INCRBY orders 0"), Pass),
     ] {

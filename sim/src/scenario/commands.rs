@@ -96,7 +96,7 @@ pub fn only_asks(line: &str) -> bool {
 
 /// Whether a command writes only the keys that it names, on one node.
 pub(crate) fn is_of_data(line: &str) -> bool {
-    has_spare_keys(line) || matches!(Effect::of(line), Effect::Writes(Slots::Named(_)))
+    matches!(Effect::of_any_keys(line), Effect::Writes(Slots::Named(_)))
 }
 
 /// Whether a cluster must keep its promises after this command.

@@ -42,6 +42,11 @@ impl Effect {
         if has_spare_keys(line) {
             return Self::Other;
         }
+        Self::of_any_keys(line)
+    }
+
+    /// Also if its keys belong to no client.
+    pub(super) fn of_any_keys(line: &str) -> Self {
         let upper_case = line.to_ascii_uppercase();
         let words = upper_case.split_whitespace();
         let words: Vec<&str> = words.map(|word| word.trim_matches(['"', '\''])).collect();
