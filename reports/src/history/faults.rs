@@ -155,6 +155,17 @@ impl Faults {
             .max_by_key(|fault| fault.began_us)
     }
 
+    /// The fault that keeps a replica from its master.
+    pub(super) fn separating(
+        &self,
+        model: &ClusterModel<'_>,
+        replica: NodeNumber,
+        master: NodeNumber,
+    ) -> Option<Fault> {
+        let source = model.connectivity.cut_between(replica, master)?;
+        Some(self.sources.get(&source)?.0)
+    }
+
     /// The fault because of which a node does not answer.
     pub(super) fn silencing(&self, model: &ClusterModel<'_>, node: NodeNumber) -> Option<Fault> {
         if model.connectivity.is_running(node) {

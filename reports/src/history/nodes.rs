@@ -227,7 +227,7 @@ impl Nodes {
             let lost = master.filter(|master| !self.reaches(model, node, *master));
             let detached = &mut self.all[usize::from(node)].detached;
             if detached.at(model.now_us()).map(|(master, _)| master) != lost {
-                let with_fault = |master| (master, self.faults.cutting(model, node));
+                let with_fault = |master| (master, self.faults.separating(model, node, master));
                 detached.set(model.now_us(), lost.map(with_fault));
             }
         }

@@ -143,15 +143,18 @@ impl Nodes {
                 .last()
                 .filter(|last| !last.span.has_ended());
             let fault = absence.and_then(|absence| absence.fault);
-            // A partition cuts some link of every node.
+            // A partition may cut only the bus.
             let is_linked =
                 self.reaches(model, replica, node) && self.reaches(model, node, replica);
             let cut = || {
-                let fault = self.faults.cutting(model, replica);
-                fault.filter(|fault| !is_linked || fault.kind == FaultKind::Degrade)
+                self.faults
+                    .separating(model, replica, node)
+                    .filter(|_| !is_linked)
             };
-            let resync = || self.faults.on(replica, |kind| kind == FaultKind::Resync);
-            fault.or_else(cut).or_else(resync)
+            let slows = |kind| matches!(kind, FaultKind::Degrade | FaultKind::Resync);
+            fault
+                .or_else(cut)
+                .or_else(|| self.faults.on(replica, slows))
         };
         match cause {
             Cause::Dead | Cause::Stalled(_) | Cause::Unreachable | Cause::CutOff => {

@@ -248,6 +248,21 @@ impl Connectivity {
             .map(|it| it.source)
     }
 
+    /// The last active fault that can cut the connections between these two nodes.
+    #[must_use]
+    pub fn cut_between(&self, one: NodeNumber, other: NodeNumber) -> Option<FaultSource> {
+        let separates = |fault: &&ActiveFault| {
+            if fault.leaves_bus() {
+                fault.nodes.contains(&one) && fault.nodes.contains(&other)
+            } else {
+                fault.cut.contains(&(one, other)) || fault.cut.contains(&(other, one))
+            }
+        };
+        let mut faults = self.active.iter().filter(separates);
+        let last = faults.rfind(|fault| fault.fault.may_cut_client_port());
+        last.map(|fault| fault.source)
+    }
+
     pub(super) fn contact_changed(&mut self, change: &ContactChange, at_us: u64) {
         self.cuts
             .extend(change.lost.iter().map(|pair| (*pair, at_us)));
