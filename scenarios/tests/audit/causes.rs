@@ -305,7 +305,12 @@ impl Claim<'_> {
                 confirmed_if(has_asked)
             }
             // Another `scale-down` does the work of one that we have dropped.
-            Because::ReplicaAbsent | Because::NoQuorum if is_still_stopped => Finding::LeftOut,
+            Because::ReplicaAbsent if is_still_stopped => Finding::LeftOut,
+            Because::NoQuorum
+                if is_still_stopped && edit.keys.to_string().contains("scale-down") =>
+            {
+                Finding::LeftOut
+            }
             _ if again.because.contains(&self.cause) => Finding::Refuted,
             _ if again.because.is_empty() => Finding::LeftOut,
             _ => Finding::Replaced,

@@ -322,6 +322,8 @@ fn assert_restart_keeps_promises(
         operator.cause(&crash);
     } else {
         operator.cause_and_sleep(&crash);
+        let info = operator.ask(master, "CLUSTER INFO");
+        assert!(info.contains("cluster_state:ok"), "{info}{out}");
     }
     assert!(
         !out.contains("CONFIG SET appendonly yes")
@@ -384,7 +386,7 @@ fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
 }
 
 #[test]
-fn a_plan_for_a_master_that_refuses_writes_runs_from_its_files() {
+fn the_run_of_a_plan_is_valid_although_a_master_refuses_writes_from_the_start() {
     let cluster = SAME_HOST.replace("replica-of = 'm3'", "replica-of = 'm2'");
     let (_, out, folder) = planned(&format!(
         "{cluster}appendonly = 'yes'\nmin-replicas-to-write = 1"
