@@ -694,3 +694,33 @@ fn a_master_that_is_down_from_the_start_may_be_replaced_during_the_drill() {
         "{story}"
     );
 }
+
+#[test]
+fn a_master_that_lacks_replicas_blames_the_step_that_has_cut_its_own() {
+    let keys = "config.min-replicas-to-write = 1\nconfig.min-replicas-max-lag = 5
+        step = [
+            { at = '1s', block = { from = 'r1', to = 'm1' } },
+            { at = '4s', cut = 'r3', for = '4s' },
+        ]";
+    let story = told(&drill(keys));
+    assert!(
+        story.contains("from r1 to m1") && !story.contains("cuts off r3"),
+        "{story}"
+    );
+}
+
+#[test]
+fn a_replica_that_is_cut_off_from_the_start_does_not_take_over_even_after_a_restart() {
+    let keys = "config.cluster-replica-validity-factor = 0
+        step = [{ at = '1s', restart = 'r1' }, { at = '4s', crash = 'm1' }]
+        cluster.node = [
+            { name = 'm1', address = '192.0.2.1:6379', slots = '0-5460' },
+            { name = 'm2', address = '192.0.2.2:6379', slots = '5461-10922' },
+            { name = 'm3', address = '192.0.2.3:6379', slots = '10923-16383' },
+            { name = 'r1', address = '192.0.2.4:6379', replica-of = 'm1', state = 'out-of-sync', KEY },
+        ]";
+    let [cut_off, linked] =
+        ["cut-off = true", "cut-off = false"].map(|key| told(&drill(&keys.replace("KEY", key))));
+    assert!(cut_off.contains("No replica took over"), "{cut_off}");
+    assert!(linked.contains("r1 wins the election"), "{linked}");
+}

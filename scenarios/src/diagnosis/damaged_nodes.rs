@@ -38,7 +38,7 @@ impl Kind {
     pub(crate) const fn of(condition: Condition) -> Option<Self> {
         match condition {
             Condition::Down | Condition::Gone | Condition::Replaced => Some(Self::Down),
-            Condition::OutOfSync | Condition::CutOff | Condition::Empty => Some(Self::NotInSync),
+            Condition::OutOfSync | Condition::Empty => Some(Self::NotInSync),
             Condition::NoMasterauth => Some(Self::NoLogin),
             Condition::Stuck => None,
         }

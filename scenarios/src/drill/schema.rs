@@ -122,6 +122,7 @@ section! {
         engine: String = "engine",
         spare: bool = "spare",
         state: String = "state",
+        cut_off: bool = "cut-off",
         importing: OneOrMany<AnyValue> = "importing",
         address_is_unknown: bool = "address-is-unknown",
         shard_is_unknown: bool = "shard-is-unknown",

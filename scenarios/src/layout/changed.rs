@@ -178,7 +178,7 @@ fn node_keys(
     );
     let lacks_shard = trouble.lacks_shard && trouble.condition.is_some();
     let is_lost_master = trouble.condition.is_some() && !spec.slots.is_empty();
-    let keys: [(&str, Option<Value>); 16] = [
+    let keys: [(&str, Option<Value>); 17] = [
         ("name", Some(spec.name.as_str().into())),
         ("id", spec.id.map(|it| it.to_string().into())),
         ("address", Some(address.into())),
@@ -198,6 +198,7 @@ fn node_keys(
         ("config-epoch", Some(spec.config_epoch.cast_signed().into())),
         ("spare", spec.is_spare.then_some(true.into())),
         ("state", trouble.condition.map(|it| it.word().into())),
+        ("cut-off", trouble.is_cut_off.then_some(true.into())),
         ("importing", ranges(&trouble.importing)),
         (
             "votes-are-refused",

@@ -1,7 +1,7 @@
 //! Fills the [`State`] from a drill with its damage. A value that runs only assume is unknown there.
 
 use redrill_sim::judge::cluster_state::{
-    Files, Link, Member, Missing, Process, Settings, State, Storage,
+    Files, Link, Member, Missing, Process, Quorum, Settings, State, Storage,
 };
 use redrill_sim::scenario::deployment::Volume;
 
@@ -56,13 +56,12 @@ impl Layout {
     fn add_trouble(&self, node: usize, member: &mut Member) {
         let trouble = &self.troubles[node];
         member.seen.is_replaceable = trouble.lacks_votes.then_some(false);
+        if trouble.is_cut_off {
+            member.seen.quorum = Some(Quorum::among(self.masters(), |_| false));
+        }
         match trouble.condition {
             None => {}
             Some(Condition::Stuck) => member.seen.stands = Some(false),
-            Some(Condition::CutOff) => {
-                member.link = Ok(Link::Never);
-                member.seen.stands = Some(false);
-            }
             Some(Condition::OutOfSync | Condition::Empty | Condition::NoMasterauth) => {
                 member.link = Ok(Link::Never)
             }

@@ -107,7 +107,8 @@ pub(crate) const NODE_KEYS: &[&str] = &[
     "m2: engine = 'redis-6.2'",
     "m2: importing = ['100']",
     "m3: state = 'down' | 'gone' | 'replaced'",
-    "r2: state = 'down' | 'out-of-sync' | 'cut-off' | 'empty' | 'no-masterauth' | 'stuck'",
+    "r2: state = 'down' | 'out-of-sync' | 'empty' | 'no-masterauth' | 'stuck'",
+    "r2: cut-off = true",
     "r3: state = 'down', address-is-unknown = true, shard-is-unknown = true, votes-are-refused = true, unowned = ['16383']",
     "s1: spare = true",
 ];

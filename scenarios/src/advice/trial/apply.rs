@@ -68,7 +68,12 @@ impl Application {
         let mut drill = loaded(&layout, limit_us(&layout.scenario, change), &[])
             .set("question", "What does it cost to apply the plan?");
         // Without this limit, a run whose writes fail before its first step is inconclusive.
-        if lacks_replicas(&layout) {
+        if layout
+            .state()
+            .stopped_by(Stop::TooFewReplicas)
+            .next()
+            .is_some()
+        {
             drill = drill.set("expect.failed-operations", "max <= 100%");
         }
         let drill = steps
@@ -171,13 +176,6 @@ impl Application {
     }
 }
 
-/// Whether a master refuses writes for `min-replicas-to-write`.
-fn lacks_replicas(layout: &Layout) -> bool {
-    let state = layout.state();
-    let mut masters = state.owners();
-    masters.any(|master| state.is_stopped_by(master, Stop::TooFewReplicas))
-}
-
 /// The cluster as if its pods had what a change gives them. Nothing runs.
 pub(crate) fn as_if(layout: &Layout, change: &Change) -> Result<Layout, String> {
     with_patches(prepared(layout, change)?, change)
@@ -233,6 +231,7 @@ pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, Strin
                     .for_each(|(_, it)| {
                         it.lacks_address |= *act == Act::ByHand(Work::Find);
                         it.condition = condition;
+                        it.is_cut_off = false;
                     })
             })
         };
@@ -366,6 +365,7 @@ pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeI
         trouble.importing.clone_from(&now.importing);
         // A replica of Valkey shows the open slots of its master.
         trouble.importing.retain(|_| now.replica_of.is_none());
+        trouble.is_cut_off &= spec.replica_of.is_some();
         trouble.condition = trouble
             .condition
             .filter(|it| it.runs() && spec.replica_of.is_some() && !now.in_sync);

@@ -41,10 +41,7 @@ fn describe(_: &Blamed<'_>) -> Diagnostic {
 }
 
 fn refusing(state: &State) -> Vec<usize> {
-    state
-        .owners()
-        .filter(|master| state.is_stopped_by(*master, Stop::TooFewReplicas))
-        .collect()
+    state.stopped_by(Stop::TooFewReplicas).collect()
 }
 
 /// For the masters that refuse writes now.

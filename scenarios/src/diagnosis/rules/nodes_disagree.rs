@@ -128,7 +128,10 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
     };
     if has(Mistake::Unreachable) || has(Mistake::Disconnected) {
         let step = "If a node that runs stays unreachable, check the network for the cluster bus port, and force no failover";
-        warning = warning.next(NextStep::new(step)).consequence(PARTITION);
+        warning = warning.next(NextStep::new(step));
+        if !found.iter().all(|each| is_in_drill(imported, each)) {
+            warning = warning.consequence(PARTITION);
+        }
     }
     if has(Mistake::Unknown) {
         warning = warning.consequence(
@@ -137,6 +140,12 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
         );
     }
     Some(warning)
+}
+
+/// Whether the drill cuts off the nodes of one side too.
+fn is_in_drill(imported: &Imported<'_>, found: &Disagreement) -> bool {
+    let is_cut_off = |node: &usize| imported.trouble(*node).is_cut_off;
+    found.subjects.iter().all(is_cut_off) || found.observers.iter().all(is_cut_off)
 }
 
 /// A warning about nodes that run, although the list suspects them.

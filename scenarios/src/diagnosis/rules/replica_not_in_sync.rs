@@ -30,7 +30,6 @@ fn damage<'a>(cluster: &Cluster<'a>) -> Vec<Damage<'a>> {
         cluster,
         &[
             (Condition::OutOfSync, "is not in sync with its master"),
-            (Condition::CutOff, "is not in sync with its master"),
             (Condition::Empty, "has never synced, so it has no data"),
         ],
     )

@@ -26,9 +26,7 @@ pub(crate) enum Condition {
     Stuck,
     /// A replica that cannot connect to its master.
     OutOfSync,
-    /// Out of sync and stuck. With a validity factor of 0, old data alone would not keep it from an election.
-    CutOff,
-    /// Out of sync, and it has never had any data.
+    /// The same, and it has never had any data.
     Empty,
     /// Empty, because it lacks the password of its master.
     NoMasterauth,
@@ -40,12 +38,11 @@ pub(crate) enum Condition {
 }
 
 impl Condition {
-    pub(crate) const WORDS: [(&'static str, Self); 8] = [
+    pub(crate) const WORDS: [(&'static str, Self); 7] = [
         ("down", Self::Down),
         ("gone", Self::Gone),
         ("replaced", Self::Replaced),
         ("out-of-sync", Self::OutOfSync),
-        ("cut-off", Self::CutOff),
         ("empty", Self::Empty),
         ("no-masterauth", Self::NoMasterauth),
         ("stuck", Self::Stuck),
@@ -64,7 +61,7 @@ impl Condition {
 
     /// Whether it is a replica that cannot connect to its master.
     pub(crate) const fn lacks_link(self) -> bool {
-        matches!(self, Self::OutOfSync | Self::CutOff) || self.lacks_data()
+        matches!(self, Self::OutOfSync) || self.lacks_data()
     }
 
     pub(crate) const fn lacks_data(self) -> bool {
@@ -77,6 +74,8 @@ impl Condition {
 pub(crate) struct Trouble {
     pub(crate) condition: Option<Condition>,
     pub(crate) importing: Vec<SlotRange>,
+    /// It is a replica whose messages on the cluster bus reach no other node.
+    pub(crate) is_cut_off: bool,
     /// Its address in the drill is invented, so commands for people must not have it.
     pub(crate) lacks_address: bool,
     /// It is a former master that is down, and its master in the drill is only assumed.
@@ -155,7 +154,12 @@ pub(super) fn read(
 fn causes(troubles: &[Trouble], lines: &[usize], cluster: &Cluster) -> Causes {
     let (mut causes, mut states) = (Causes::default(), Vec::new());
     for (node, trouble) in troubles.iter().enumerate() {
-        let actions = opening(cluster, node, &trouble.importing);
+        let cut = trouble.is_cut_off.then(|| StepAction::Block {
+            from: named(cluster, node),
+            to: Selector::All,
+            port: Some(Port::Bus),
+        });
+        let actions = opening(cluster, node, &trouble.importing).chain(cut);
         causes
             .after_data
             .extend(actions.map(|action| step(action, lines[node])));
@@ -230,10 +234,26 @@ fn trouble(
         unowned: unowned.map(|(range, _)| range).collect(),
         lacks_votes: node.votes_are_refused.as_ref().is_some_and(|key| key.value),
         condition,
+        is_cut_off: is_cut_off(node, spec.replica_of.is_some(), checker),
         importing,
         lacks_address,
         lacks_shard: node.shard_is_unknown.as_ref().is_some_and(|key| key.value),
     }
+}
+
+fn is_cut_off(node: &schema::ClusterNode, is_replica: bool, checker: &mut Checker<'_, '_>) -> bool {
+    let Some(key) = node.cut_off.as_ref().filter(|key| key.value) else {
+        return false;
+    };
+    if !is_replica {
+        let error = Draft::error(
+            "only a replica can be cut off from the start",
+            key.span,
+            "the node has no `replica-of`",
+        );
+        checker.add(error.help("use a step with `cut`"));
+    }
+    is_replica
 }
 
 fn owner(cluster: &Cluster, slot: u16) -> Option<usize> {
@@ -295,10 +315,6 @@ fn causing(condition: Condition, cluster: &Cluster, node: usize) -> Vec<StepActi
             command: "CONFIG SET cluster-replica-no-failover yes".to_owned(),
             on: target,
         }],
-        Condition::CutOff => [Condition::OutOfSync, Condition::Stuck]
-            .into_iter()
-            .flat_map(|part| causing(part, cluster, node))
-            .collect(),
         // After a restart, a replica has never been connected, which counts as the oldest data.
         Condition::OutOfSync | Condition::Empty | Condition::NoMasterauth => vec![
             StepAction::Block {

@@ -32,7 +32,6 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
     let lost = Vec::from_iter(nodes.iter().filter(|it| it.is_lost).map(|it| it.node.id));
     let open = open_slots(nodes, known);
     for (node, named) in nodes.iter_mut().enumerate() {
-        let is_cut_off = state.unfit(node) == Ok(Some(Unfit::CutOff));
         named.condition = match named.node.replica_of.zip(named.data) {
             _ if named.is_added => Some(Condition::Gone),
             _ if has_new_id(named) && named.owns_slots() => Some(Condition::Replaced),
@@ -46,9 +45,8 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
                 }
                 // It is missing on the bus, and among the replicas of its master.
                 ReplicaData::Old if state.members[node].process.is_err() => Some(Condition::Down),
-                ReplicaData::Old if is_cut_off => Some(Condition::CutOff),
                 ReplicaData::Old => Some(Condition::OutOfSync),
-                _ if is_cut_off => Some(Condition::Stuck),
+                _ if state.unfit(node) == Ok(Some(Unfit::CutOff)) => Some(Condition::Stuck),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
             None => None,
@@ -87,6 +85,9 @@ impl Imported<'_> {
         let named = &self.nodes[node];
         Trouble {
             condition: named.condition,
+            // With a validity factor of 0, the lack of a link does not keep it from an election.
+            is_cut_off: named.condition.is_some_and(Condition::lacks_link)
+                && self.state.unfit(node) == Ok(Some(Unfit::CutOff)),
             importing: named.importing.ranges(),
             lacks_address: named.lacks_address,
             lacks_shard: named.lacks_shard,

@@ -219,6 +219,9 @@ fn write_trouble(text: &mut String, trouble: &Trouble) {
     if let Some(condition) = trouble.condition {
         let _ = writeln!(text, "state = {}", quoted(condition.word()));
     }
+    if trouble.is_cut_off {
+        text.push_str("cut-off = true\n");
+    }
     if trouble.lacks_votes {
         text.push_str("votes-are-refused = true\n");
     }

@@ -59,6 +59,12 @@ impl State {
         self.reasons(master).contains(&Ok(Some(stop)))
     }
 
+    /// The masters that it [stops](Self::is_stopped_by).
+    pub fn stopped_by(&self, stop: Stop) -> impl Iterator<Item = usize> {
+        self.owners()
+            .filter(move |master| self.is_stopped_by(*master, stop))
+    }
+
     /// The facts that could show a further reason.
     pub fn unchecked(&self, master: usize) -> impl Iterator<Item = Missing> {
         self.reasons(master).into_iter().filter_map(Result::err)
