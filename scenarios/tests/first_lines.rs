@@ -274,7 +274,7 @@ fn a_replica_that_moved_away_stays_there() {
     let steps = [r#"at = "5s"; crash = ["m1", "r1b"]; restart-after = "30s""#];
     let text = drill(&steps) + "[cluster]\nmasters = 4\nreplicas-per-master = 2\n";
     let parts = [
-        "to r1a, which had no replica, and stays there",
+        "to r1a, for which it saw no working replica, and stays there",
         "has 1 replica, and r1a has 3",
         "CLUSTER REPLICATE",
     ];

@@ -301,7 +301,7 @@ impl Shards<'_> {
                 let name = self.name(moved.replica);
                 let (from, to) = (self.name(from), self.name(to));
                 found.push(Problem::new(format!(
-                        "{name} moved from {from} to {to}, which had no replica, and stays there: {from} has {}, and \
+                        "{name} moved from {from} to {to}, for which it saw no working replica, and stays there: {from} has {}, and \
                          {to} has {there}",
                         counted(left as u64, "replica")
                     )));

@@ -207,7 +207,7 @@ impl Analysis {
                 (Leading, format!("found that it was replaced, and became a replica of {}", self.peer(id)))
             }
             Said::Follows(id) => (Remarkable, format!("became a replica of {}", self.peer(id))),
-            Said::Migrates(id) => (Leading, format!("left its master for {}, which had no replica", self.peer(id))),
+            Said::Migrates(id) => (Leading, format!("left its master for {}, for which it saw no working replica", self.peer(id))),
             _ => return None,
         })
     }
