@@ -109,8 +109,9 @@ impl Fault for Crash {
             CrashKind::Shutdown => wording.clause(&self.target, "shuts down", "shut down"),
         };
         let returns = wording.verb(&self.target, "returns", "return");
+        let itself = wording.verb(&self.target, "itself", "themselves");
         match self.change.in_words().as_str() {
-            _ if self.change.is_gone => format!("{end}, and never {returns}"),
+            _ if self.change.is_gone => format!("{end}, and never {returns} by {itself}"),
             "" => end,
             changes => format!("{end}, and {returns}{changes}"),
         }
