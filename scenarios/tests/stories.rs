@@ -711,16 +711,73 @@ fn a_master_that_lacks_replicas_blames_the_step_that_has_cut_its_own() {
 
 #[test]
 fn a_replica_that_is_cut_off_from_the_start_does_not_take_over_even_after_a_restart() {
-    let keys = "config.cluster-replica-validity-factor = 0
-        step = [{ at = '1s', restart = 'r1' }, { at = '4s', crash = 'm1' }]
-        cluster.node = [
-            { name = 'm1', address = '192.0.2.1:6379', slots = '0-5460' },
-            { name = 'm2', address = '192.0.2.2:6379', slots = '5461-10922' },
-            { name = 'm3', address = '192.0.2.3:6379', slots = '10923-16383' },
-            { name = 'r1', address = '192.0.2.4:6379', replica-of = 'm1', state = 'out-of-sync', KEY },
-        ]";
-    let [cut_off, linked] =
-        ["cut-off = true", "cut-off = false"].map(|key| told(&drill(&keys.replace("KEY", key))));
+    let steps = "{ at = '1s', restart = 'r1' }, { at = '4s', crash = 'm1' }";
+    let [cut_off, linked] = [true, false].map(|is_cut_off| {
+        let keys = format!("state = 'out-of-sync', cut-off = {is_cut_off}");
+        told(
+            &with_damaged_replica(&keys, steps)
+                .set("config.cluster-replica-validity-factor=0")
+                .unwrap(),
+        )
+    });
     assert!(cut_off.contains("No replica took over"), "{cut_off}");
     assert!(linked.contains("r1 wins the election"), "{linked}");
+}
+
+/// Only the first master has a replica, which has these keys.
+fn with_damaged_replica(keys: &str, steps: &str) -> Drill {
+    drill(&format!(
+        "config.appendonly = 'yes'
+        step = [{steps}]
+        cluster.node = [
+            {{ name = 'm1', address = '192.0.2.1:6379', slots = '0-5460' }},
+            {{ name = 'm2', address = '192.0.2.2:6379', slots = '5461-10922' }},
+            {{ name = 'm3', address = '192.0.2.3:6379', slots = '10923-16383' }},
+            {{ name = 'r1', address = '192.0.2.4:6379', replica-of = 'm1', {keys} }},
+        ]"
+    ))
+}
+
+#[test]
+fn the_state_of_a_replica_is_why_it_does_not_take_over() {
+    for (keys, why) in [
+        (
+            "state = 'out-of-sync'",
+            "r1 had been out of sync since before the drill",
+        ),
+        (
+            "cut-off = true",
+            "r1 could not reach a majority of the masters",
+        ),
+    ] {
+        let story = told(&with_damaged_replica(keys, "{ at = '2s', crash = 'm1' }"));
+        assert!(
+            story.contains(why) && !story.contains("restarted"),
+            "{story}"
+        );
+    }
+}
+
+#[test]
+fn a_fail_mark_ends_an_outage_only_if_its_master_serves_again() {
+    // With this seed, a node clears the mark just before the replica wins.
+    let text = include_str!("data/mark-cleared-before-election.toml");
+    let story = told(&Drill::parse(text).unwrap().without_repairs().seed(0));
+    assert!(
+        story.contains("r1 wins the election") && !story.contains("clear the FAIL mark"),
+        "{story}"
+    );
+}
+
+#[test]
+fn more_replicas_are_no_remedy_for_a_master_that_is_cut_off() {
+    let keys = "cluster = { zones = ['a', 'b', 'c'], replicas-per-master = 2 }
+        config.min-replicas-to-write = 1
+        config.min-replicas-max-lag = 1
+        step = [{ at = '1s', cut = 'zone:a', for = '9s' }]";
+    let story = told(&drill(keys));
+    assert!(
+        story.contains("NOREPLICAS") && !story.contains("more replicas"),
+        "{story}"
+    );
 }

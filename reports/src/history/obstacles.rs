@@ -60,7 +60,10 @@ pub(crate) enum Unfit {
     NoFailover,
     Loading,
     NotSynced,
-    NeverConnected(Settings),
+    NeverConnected {
+        /// Otherwise it has had no link since before the drill.
+        has_restarted: bool,
+    },
     OldData {
         age_us: u64,
         /// `None` if these settings allow any age.
@@ -206,7 +209,7 @@ impl History<'_> {
                 unfit,
                 Unfit::NoFailover
                     | Unfit::NotSynced
-                    | Unfit::NeverConnected(_)
+                    | Unfit::NeverConnected { .. }
                     | Unfit::OldData { .. }
             );
             (lasts && self.nodes.absence_at(replica, last_us).is_none()).then_some((replica, unfit))
@@ -436,7 +439,10 @@ impl History<'_> {
         let unfit = if is_syncing {
             Unfit::NotSynced
         } else {
-            Unfit::NeverConnected(settings)
+            let started = last(MasterLink::Started).map(|index| links[index].0);
+            Unfit::NeverConnected {
+                has_restarted: started.is_none_or(|at_us| at_us >= self.times.formed_us),
+            }
         };
         (refused_us.is_some() || must_refuse(Link::Never, span.to_us)).then_some(unfit)
     }

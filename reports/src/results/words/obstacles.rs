@@ -82,7 +82,14 @@ fn of_replicas(who: &Who, unfit: &Unfit, names: &Names) -> Vec<Said> {
         Unfit::NotSynced => say!(
             "{who} had not finished {its} sync, and so could not be elected (cluster-replica-validity-factor)."
         ),
-        Unfit::NeverConnected(_) => say!(
+        Unfit::NeverConnected {
+            has_restarted: false,
+        } => say!(
+            "{who} had been out of sync since before the drill, and so could not be elected (cluster-replica-validity-factor)."
+        ),
+        Unfit::NeverConnected {
+            has_restarted: true,
+        } => say!(
             "{who} had restarted, and a restarted replica takes over only after it has reached its master once (cluster-replica-validity-factor)."
         ),
         Unfit::OldData {

@@ -74,7 +74,7 @@ impl Condition {
 pub(crate) struct Trouble {
     pub(crate) condition: Option<Condition>,
     pub(crate) importing: Vec<SlotRange>,
-    /// It is a replica whose messages on the cluster bus reach no other node.
+    /// It is a replica that has no contact with any other node on the cluster bus.
     pub(crate) is_cut_off: bool,
     /// Its address in the drill is invented, so commands for people must not have it.
     pub(crate) lacks_address: bool,
@@ -154,9 +154,8 @@ pub(super) fn read(
 fn causes(troubles: &[Trouble], lines: &[usize], cluster: &Cluster) -> Causes {
     let (mut causes, mut states) = (Causes::default(), Vec::new());
     for (node, trouble) in troubles.iter().enumerate() {
-        let cut = trouble.is_cut_off.then(|| StepAction::Block {
-            from: named(cluster, node),
-            to: Selector::All,
+        let cut = trouble.is_cut_off.then(|| StepAction::Isolate {
+            targets: vec![named(cluster, node)],
             port: Some(Port::Bus),
         });
         let actions = opening(cluster, node, &trouble.importing).chain(cut);

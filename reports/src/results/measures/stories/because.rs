@@ -77,7 +77,7 @@ impl Because {
             Unfit::Absent => Self::ReplicaAbsent,
             Unfit::NoFailover => Self::NoFailover,
             Unfit::Loading => Self::Loading,
-            Unfit::NotSynced | Unfit::NeverConnected(_) | Unfit::OldData { .. } => {
+            Unfit::NotSynced | Unfit::NeverConnected { .. } | Unfit::OldData { .. } => {
                 Self::ValidityFactor
             }
             Unfit::AskedBefore { .. } | Unfit::Lost { .. } => Self::ElectionRetry,

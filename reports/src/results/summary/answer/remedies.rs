@@ -1,6 +1,7 @@
 //! What to do about the cluster. `scenarios/tests/audit/each_remedy.rs` confirms each remedy for its kind of cause.
 
 use redrill_sim::scenario::{AnyMeasure, CrashKind, Unit};
+use redrill_sim::trace::NodeNumber;
 
 use super::{Asker, Assessment, Episode, Label, Row, Shown};
 use crate::history::{Cause, Obstacle, Unfit};
@@ -96,7 +97,7 @@ impl Assessment<'_> {
         let of_refusal = impact
             .refusal
             .as_ref()
-            .and_then(|(_, cause)| for_refusal(*cause, impact));
+            .and_then(|(masters, cause)| for_refusal(masters, *cause, impact));
         let is_alone = impact.down.scope.is_one_shard()
             && impact
                 .delay
@@ -221,7 +222,7 @@ fn for_delay(delay: &Delay, impact: &Impact) -> Option<Remedy> {
         Obstacle::Busy => Remedy::KillScript,
         Obstacle::Replicas(replicas) => match replicas[..] {
             [(_, Unfit::NoFailover), ..] => Remedy::AllowFailover,
-            [(replica, Unfit::NeverConnected(_) | Unfit::OldData { .. })] if !is_over => {
+            [(replica, Unfit::NeverConnected { .. } | Unfit::OldData { .. })] if !is_over => {
                 Remedy::Force(replica)
             }
             _ => return None,
@@ -237,13 +238,15 @@ fn for_delay(delay: &Delay, impact: &Impact) -> Option<Remedy> {
     })
 }
 
-fn for_refusal(cause: Cause, impact: &Impact) -> Option<Remedy> {
+fn for_refusal(masters: &[NodeNumber], cause: Cause, impact: &Impact) -> Option<Remedy> {
     match cause {
         Cause::DiskFailed => Some(Remedy::FreeDisk),
         Cause::OutOfMemory => Some(Remedy::RaiseMaxmemory),
         Cause::TooFewReplicas => {
             let hit = impact.cause.as_ref()?.fault.victims()?;
-            is_single(hit).then_some(Remedy::SecondReplica)
+            // A master that is itself cut off would reach no further replica either.
+            let is_hit = masters.iter().all(|master| hit.masters.contains(master));
+            (is_single(hit) && !is_hit).then_some(Remedy::SecondReplica)
         }
         Cause::Dead
         | Cause::Stalled(_)
