@@ -37,7 +37,9 @@ fn check(service: Service, fault: &str, cause: &str) {
         first
     });
     println!("{broken}");
-    assert!(!broken.passed() && broken.to_string().contains(cause));
+    let text = broken.to_string();
+    let unwrapped = Vec::from_iter(text.split_whitespace()).join(" ");
+    assert!(!broken.passed() && unwrapped.contains(cause));
     mended.assert_valid();
 }
 
@@ -55,7 +57,7 @@ fn an_async_connection_needs_a_timeout() {
     check(
         |cluster, mended| prices::run(cluster.url(), mended),
         &format!("stall = 'master-of:key:{}'", prices::KEY),
-        "write-gap for service",
+        "service still waited for m3",
     );
 }
 
