@@ -393,10 +393,14 @@ impl Search {
     }
 }
 
-#[test]
-fn a_lone_master_does_not_change_places_with_the_only_replica_of_another_shard() {
-    // With r3 in the place of m1, only one host would have masters without a replica.
-    let drill = "cluster.node = [
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lone_master_does_not_change_places_with_the_only_replica_of_another_shard() {
+        // With r3 in the place of m1, only one host would have masters without a replica.
+        let drill = "cluster.node = [
         { name = 'm1', address = '192.0.2.1:7000', slots = '0-3999' },
         { name = 'm2', address = '192.0.2.2:7000', slots = '4000-7999' },
         { name = 'm3', address = '192.0.2.3:7000', slots = '8000-11999' },
@@ -406,10 +410,11 @@ fn a_lone_master_does_not_change_places_with_the_only_replica_of_another_shard()
         { name = 'r4', address = '192.0.2.6:7000', replica-of = 'm4' },
         { name = 'r5', address = '192.0.2.7:7000', replica-of = 'm5' },
     ]";
-    let layout = crate::Drill::parse(drill).unwrap().layout(&[]).unwrap();
-    let change = of_existing(&layout);
-    let acts = change.iter().flat_map(Change::acts);
-    let moved = acts.filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
-    let moved = Vec::from_iter(moved.map(|(node, _)| node));
-    assert!(!moved.contains(&"m1"), "{moved:?}");
+        let layout = crate::Drill::parse(drill).unwrap().layout(&[]).unwrap();
+        let change = of_existing(&layout);
+        let acts = change.iter().flat_map(Change::acts);
+        let moved = acts.filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
+        let moved = Vec::from_iter(moved.map(|(node, _)| node));
+        assert!(!moved.contains(&"m1"), "{moved:?}");
+    }
 }
