@@ -132,12 +132,13 @@ fn a_check_after_the_drill_counts() {
 
 #[test]
 fn the_test_gets_the_last_value_of_the_run_with_faults() {
-    let keys = "duration = '4s'\nstep = [{ at = '1s', stall = 'm1', for = '1500ms' }]";
-    let drill = one_master(keys).program("shop", |cluster| {
+    // In real time, a stall of the master could hit the write instead of the PING.
+    let text = "duration = '4s'\ncluster.masters = 1\nstep = [{ at = '1s', stall = 'r1', for = '1500ms' }]";
+    let drill = Drill::parse(text).unwrap().program("shop", |cluster| {
         cluster.hand_over(&(true, "an early value"));
         while !cluster.is_over() {
             // While this hangs, its writes pause. That makes redrill compare.
-            let _ = send(cluster.addresses()[0], "PING");
+            let _ = send(cluster.addresses()[1], "PING");
             write(cluster);
         }
         cluster.hand_over(&(cluster.is_without_faults(), "long ".repeat(9000)));
