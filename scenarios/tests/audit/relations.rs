@@ -219,8 +219,8 @@ fn config_set(run: &Run) {
     let command = format!("CONFIG SET cluster-node-timeout {}", case.node_timeout_ms());
     let drill = format!("{case}\n[[step]]\nat = '0s'\non = 'all'\nrun = '{command}'");
     let configured = Run::judge(case, simulate(case, &drill));
-    // A node that restarts returns to `[config]`.
-    if configured.log.has_crash {
+    // A node that restarts returns to `[config]`, and one that is cut off from the start is suspected before the command.
+    if configured.log.has_crash || case.has("cut-off = true") {
         return longer(run);
     }
     let mut trace = configured.trace.clone();
