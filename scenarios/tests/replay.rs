@@ -4,7 +4,7 @@ use std::sync::Mutex;
 
 use rayon::prelude::*;
 use redrill::reports::summary::Summary;
-use redrill::sim::trace::Trace;
+use redrill::sim::trace::{Event, Operation, Record, Trace};
 use redrill::sim::trace_io;
 use redrill::{Drill, LIBRARY};
 
@@ -36,13 +36,13 @@ fn assert_same(drill: &Drill, seed: u64) -> Summary {
 #[test]
 fn drills_of_the_library_have_the_same_result_when_they_are_replayed() {
     // Drills with a [sweep] take too long for this test.
-    let drills = Vec::from_iter(crate::sample(LIBRARY, 9));
+    let drills = Vec::from_iter(redrill_testing::sample(LIBRARY, 9));
     let drills = drills
         .par_iter()
         .filter(|it| !it.text.contains("\n[sweep]"));
     drills.for_each(|drill| {
         let drill = Drill::from_library(drill.name).unwrap();
-        for seed in crate::sample(1..3, 2) {
+        for seed in redrill_testing::sample(1..3, 2) {
             assert_same(&drill, seed);
         }
     });
@@ -76,16 +76,60 @@ fn a_cluster_that_never_formed_is_inconclusive_again() {
     assert!(words.starts_with("the cluster did not form: "), "{words}");
 }
 
-#[test]
-fn a_log_whose_records_are_out_of_order_gets_no_verdict() {
+/// What `replay` says about the log of a healthy run after a change.
+fn replay_of_changed(change: impl FnOnce(&mut Vec<Record>)) -> String {
     let saved = Mutex::new(None);
     let drill = Drill::parse("duration = '1s'").unwrap().seed(0);
     let _ = drill
         .simulate(&|run| *saved.lock().unwrap() = run.trace.cloned())
         .unwrap();
     let mut trace = saved.into_inner().unwrap().unwrap();
-    trace.records.last_mut().unwrap().at_us = 1;
+    change(&mut trace.records);
     let replayed = redrill::replay(&trace, "", &|_| ());
     assert!(!replayed.passed());
-    assert!(crate::one_line(replayed).contains("the event log is damaged"));
+    crate::one_line(replayed)
+}
+
+#[test]
+fn a_log_whose_records_are_out_of_order_gets_no_verdict() {
+    let said = replay_of_changed(|records| records.last_mut().unwrap().at_us = 1);
+    assert!(
+        said.contains("damaged: its records are not in the order"),
+        "{said}"
+    );
+}
+
+#[test]
+fn a_log_that_lacks_or_repeats_an_operation_gets_no_verdict() {
+    let is_sixth =
+        |record: &Record| matches!(record.event, Event::Operation(Operation { number: 5, .. }));
+    for times in [0, 2] {
+        let said = replay_of_changed(|records| {
+            let index = records.iter().position(is_sixth).unwrap();
+            records.splice(index..=index, vec![records[index].clone(); times]);
+        });
+        assert!(said.contains("are missing or repeated"), "{said}");
+    }
+}
+
+#[test]
+fn a_log_with_a_client_node_or_slot_that_does_not_exist_gets_no_verdict() {
+    let changes: [fn(&mut Operation); 3] = [
+        |operation| operation.client = 99,
+        |operation| operation.node = Some(6),
+        |operation| operation.slot = 16384,
+    ];
+    for change in changes {
+        let said = replay_of_changed(|records| {
+            for record in records {
+                if let Event::Operation(operation) = &mut record.event {
+                    change(operation);
+                }
+            }
+        });
+        assert!(
+            said.contains("damaged: an operation names a client"),
+            "{said}"
+        );
+    }
 }

@@ -88,9 +88,9 @@ pub(crate) fn log(path: &Path) -> Result<Trace, String> {
         let because = because.map_or_else(String::new, |source| format!(": {source}"));
         format!("{}: {error}{because}", path.display())
     })?;
-    if !trace.is_ordered() {
+    if let Some(damage) = trace.damage() {
         return Err(format!(
-            "{}: its records are not in the order of their times. Use the file as redrill wrote it",
+            "{}: {damage}. Use the file as redrill wrote it",
             path.display()
         ));
     }

@@ -26,6 +26,7 @@ pub(crate) fn judge(
 ) -> Result<RunSummary, RunError> {
     match run {
         Ok(run) => {
+            debug_assert_eq!(run.trace.damage(), None);
             let expected = scenario.expected();
             Ok(judge_log(
                 &run.trace,
@@ -61,12 +62,12 @@ pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + S
         .records
         .iter()
         .any(|it| it.event.begins(Phase::Disturb));
-    let run = match has_formed {
-        _ if !trace.is_ordered() => {
-            let why = "the event log is damaged: its records are not in the order of their times";
-            not_formed(trace, header.seed, why.to_owned(), command, each)
+    let run = match trace.damage() {
+        Some(damage) => {
+            let why = format!("the event log is damaged: {damage}");
+            not_formed(trace, header.seed, why, command, each)
         }
-        true => judge_log(
+        None if has_formed => judge_log(
             trace,
             TraceHash::of(trace),
             header.expected.as_ref(),
@@ -74,7 +75,7 @@ pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + S
             command,
             each,
         ),
-        false => not_formed(trace, header.seed, why_not_formed(trace), command, each),
+        None => not_formed(trace, header.seed, why_not_formed(trace), command, each),
     };
     let mut summary = Summary::of_trace(trace, &Invocation::default(), run);
     for failure in &mut summary.failures {

@@ -4,6 +4,8 @@
 pub mod attempt;
 pub mod contact;
 #[doc(hidden)]
+pub mod damage;
+#[doc(hidden)]
 pub mod defect;
 pub mod evidence;
 pub(crate) mod exam;

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use self::line::Line;
 use crate::log::reads::{self, Reads};
 use crate::log::refusals::Refusals;
-use crate::log::trace::{Event, Evidence, Header, Record, SCHEMA_VERSION, Trace};
+use crate::log::trace::{Event, Evidence, Header, SCHEMA_VERSION, Trace};
 
 /// The last version of the format whose header does not list its evidence.
 const LAST_WITHOUT_EVIDENCE: u32 = 2;
@@ -105,30 +105,6 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
         header.evidence = Evidence::of_old_log(&header, &records);
     }
     Ok(Trace { header, records })
-}
-
-impl Trace {
-    /// Leaves out what only a damaged log has: a record that is earlier than one before it, or so late that sums with its
-    /// time could overflow.
-    #[doc(hidden)]
-    pub fn ordered_records(&self) -> impl Iterator<Item = (usize, &Record)> {
-        const LATEST_US: u64 = 1 << 60;
-        let mut now_us = 0;
-        self.records.iter().enumerate().filter(move |(_, record)| {
-            let is_in_order = (now_us..LATEST_US).contains(&record.at_us);
-            if is_in_order {
-                now_us = record.at_us;
-            }
-            is_in_order
-        })
-    }
-
-    /// Whether the times of all records are possible. If not, the log is damaged.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn is_ordered(&self) -> bool {
-        self.ordered_records().count() == self.records.len()
-    }
 }
 
 impl TraceHash {
