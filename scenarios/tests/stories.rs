@@ -428,7 +428,8 @@ fn one_lost_election_does_not_rule_out_a_lower_timeout() {
         .unwrap();
     let is_unlucky =
         |seed: &u64| outage_ms(lower.clone().seed(*seed)) > outage_ms(zone.clone().seed(*seed));
-    let seed = (0..200)
+    // Few seeds are, so the search begins at one that we know.
+    let seed = (148..500)
         .find(is_unlucky)
         .expect("some run loses an election");
     let found = zone.seed(seed).what_helps().unwrap();
@@ -697,16 +698,25 @@ fn a_master_that_is_down_from_the_start_may_be_replaced_during_the_drill() {
 
 #[test]
 fn a_master_that_lacks_replicas_blames_the_step_that_has_cut_its_own() {
-    let keys = "config.min-replicas-to-write = 1\nconfig.min-replicas-max-lag = 5
-        step = [
-            { at = '1s', block = { from = 'r1', to = 'm1' } },
-            { at = '4s', cut = 'r3', for = '4s' },
-        ]";
-    let story = told(&drill(keys));
-    assert!(
-        story.contains("from r1 to m1") && !story.contains("cuts off r3"),
-        "{story}"
-    );
+    for own in ["", ", port = 'client'"] {
+        for other in [
+            "cut = 'r3'",
+            "block = { from = 'r3', to = 'all' }, port = 'client'",
+        ] {
+            let story = told(&drill(&format!(
+                "config.min-replicas-to-write = 1\nconfig.min-replicas-max-lag = 5
+                step = [
+                    {{ at = '1s', block = {{ from = 'r1', to = 'm1' }}{own} }},
+                    {{ at = '4s', {other}, for = '5s' }},
+                ]"
+            )));
+            assert!(story.contains("Step 1: "), "{story}");
+            assert!(
+                !story.contains("cuts off r3") && !story.contains("Step 2"),
+                "{story}"
+            );
+        }
+    }
 }
 
 #[test]

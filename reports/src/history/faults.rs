@@ -149,7 +149,7 @@ impl Faults {
             .on(node, FaultKind::affects_links)
             .filter(|fault| fault.began_us == model.now_us());
         let source = model.connectivity.cut_by(node);
-        let worst = source.and_then(|source| Some(self.sources.get(&source)?.0));
+        let worst = source.and_then(|source| self.first_of(source));
         new.into_iter()
             .chain(worst)
             .max_by_key(|fault| fault.began_us)
@@ -162,8 +162,11 @@ impl Faults {
         replica: NodeNumber,
         master: NodeNumber,
     ) -> Option<Fault> {
-        let source = model.connectivity.cut_between(replica, master)?;
-        Some(self.sources.get(&source)?.0)
+        self.first_of(model.connectivity.cut_between(replica, master)?)
+    }
+
+    fn first_of(&self, source: FaultSource) -> Option<Fault> {
+        self.sources.get(&source).map(|(first, _)| *first)
     }
 
     /// The fault because of which a node does not answer.

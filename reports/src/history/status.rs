@@ -146,15 +146,13 @@ impl Nodes {
             // A partition may cut only the bus.
             let is_linked =
                 self.reaches(model, replica, node) && self.reaches(model, node, replica);
-            let cut = || {
-                self.faults
-                    .separating(model, replica, node)
-                    .filter(|_| !is_linked)
+            let cut = if is_linked {
+                None
+            } else {
+                self.faults.separating(model, replica, node)
             };
             let slows = |kind| matches!(kind, FaultKind::Degrade | FaultKind::Resync);
-            fault
-                .or_else(cut)
-                .or_else(|| self.faults.on(replica, slows))
+            fault.or(cut).or_else(|| self.faults.on(replica, slows))
         };
         match cause {
             Cause::Dead | Cause::Stalled(_) | Cause::Unreachable | Cause::CutOff => {

@@ -41,6 +41,8 @@ pub struct ActiveFault {
     pub began_us: u64,
     /// The links that it cuts, as in [`FaultTargets::cut`].
     cut: Vec<(u16, u16)>,
+    /// If it [leaves the bus](Self::leaves_bus): who has lost the client port of whom through it.
+    client_cut: Vec<Pair>,
 }
 
 impl ActiveFault {
@@ -239,28 +241,36 @@ impl Connectivity {
     #[must_use]
     pub fn cut_by(&self, node: NodeNumber) -> Option<FaultSource> {
         let is_own = |(from, to): &&Pair| *from == node || *to == node;
-        let cuts = |fault: &ActiveFault| fault.cut.iter().filter(is_own).count();
-        let disturbs =
-            |fault: &ActiveFault| fault.fault.affects_links() && fault.nodes.contains(&node);
-        let faults = self.active.iter().filter(|it| cuts(it) > 0 || disturbs(it));
-        faults
-            .max_by_key(|it| (cuts(it) > 0, it.began_us, cuts(it)))
-            .map(|it| it.source)
+        let faults = self.active.iter().filter_map(|fault| {
+            let cuts = fault.cut.iter().filter(is_own).count();
+            let disturbs = fault.fault.affects_links() && fault.nodes.contains(&node);
+            (cuts > 0 || disturbs).then_some((fault, cuts))
+        });
+        let last = faults.max_by_key(|(fault, cuts)| (*cuts > 0, fault.began_us, *cuts));
+        last.map(|(fault, _)| fault.source)
     }
 
-    /// The last active fault that can cut the connections between these two nodes.
+    /// The last active fault that has cut the connections between the client ports of these two nodes.
     #[must_use]
     pub fn cut_between(&self, one: NodeNumber, other: NodeNumber) -> Option<FaultSource> {
-        let separates = |fault: &&ActiveFault| {
-            if fault.leaves_bus() {
-                fault.nodes.contains(&one) && fault.nodes.contains(&other)
-            } else {
-                fault.cut.contains(&(one, other)) || fault.cut.contains(&(other, one))
-            }
-        };
-        let mut faults = self.active.iter().filter(separates);
-        let last = faults.rfind(|fault| fault.fault.may_cut_client_port());
+        let has_pair =
+            |pairs: &[Pair]| pairs.contains(&(one, other)) || pairs.contains(&(other, one));
+        let separating = self.active.iter().filter(|fault| {
+            fault.fault.may_cut_client_port()
+                && (has_pair(&fault.cut) || has_pair(&fault.client_cut))
+        });
+        let last = separating.max_by_key(|fault| fault.began_us);
         last.map(|fault| fault.source)
+    }
+
+    /// The log has this right after the beginning of the fault that causes it.
+    pub(super) fn client_contact_lost(&mut self, lost: &[Pair], at_us: u64) {
+        if let Some(fault) = self.active.last_mut()
+            && fault.began_us == at_us
+            && fault.leaves_bus()
+        {
+            fault.client_cut.extend(lost);
+        }
     }
 
     pub(super) fn contact_changed(&mut self, change: &ContactChange, at_us: u64) {
@@ -313,6 +323,7 @@ impl Connectivity {
             nodes: targets.nodes.to_vec(),
             began_us: at_us,
             cut: targets.cut.to_vec(),
+            client_cut: Vec::new(),
         });
         self.version += 1;
     }

@@ -42,7 +42,7 @@ pub(crate) struct Moment {
     pub(crate) kind: Kind,
     pub(crate) fact: StoryFact,
     /// The index of the step, for the fault of one.
-    pub(super) step: Option<u16>,
+    pub(crate) step: Option<u16>,
     pub(super) because: BTreeSet<Because>,
     /// See [`StoryEvent::nodes`](super::StoryEvent::nodes).
     pub(super) nodes: Vec<NodeNumber>,

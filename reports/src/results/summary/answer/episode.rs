@@ -2,8 +2,9 @@
 
 use super::Shown;
 use crate::history::NOTABLE_US;
-use crate::results::facts::{DataFact, Impact, Lost, StoryFact};
+use crate::results::facts::{DataFact, Impact, Injected, Lost, StoryFact};
 use crate::results::measures::{MOST_LINES, Moment, Subject, Tale, arranged, lines};
+use crate::results::words::Names;
 
 /// Further ones are only counted.
 const MOST_OUTAGES: usize = 2;
@@ -54,6 +55,7 @@ impl<'a> Episode<'a> {
             moments: with_steps(
                 arranged(moments.into_iter().cloned().collect()),
                 &facts.steps,
+                &facts.names,
             ),
         }
     }
@@ -75,7 +77,7 @@ impl<'a> Episode<'a> {
 }
 
 /// Adds what happened before and after a story, such as a failback, if there is room for all of it.
-fn with_steps(told: Vec<Moment>, steps: &[Moment]) -> Vec<Moment> {
+fn with_steps(told: Vec<Moment>, steps: &[Moment], names: &Names) -> Vec<Moment> {
     let (Some(first), Some(last)) = (told.first(), told.last()) else {
         return steps.to_vec();
     };
@@ -85,7 +87,13 @@ fn with_steps(told: Vec<Moment>, steps: &[Moment]) -> Vec<Moment> {
         .skip_while(|step| !matches!(step.fact, StoryFact::Fault(_)));
     let before = steps.clone().filter(|step| step.at_ms < first.at_ms);
     let after = steps.filter(|step| step.at_ms > last.at_ms + NOTABLE_US as f64 / 1000.0);
-    let all: Vec<Moment> = before.chain(&told).chain(after).cloned().collect();
+    let mut all: Vec<Moment> = before.chain(&told).chain(after).cloned().collect();
+    // A step that begins during the story, and has no part in it, is not told.
+    let begun = Vec::from_iter(
+        all.iter()
+            .filter_map(|moment| Some(names.steps.of(moment.step?))),
+    );
+    all.retain(|moment| !matches!(&moment.fact, StoryFact::Fault(Injected::StepEnds(step)) if !begun.contains(step)));
     if lines(&all).count() <= MOST_LINES {
         all
     } else {

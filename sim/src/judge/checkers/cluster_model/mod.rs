@@ -35,6 +35,7 @@ use crate::log::evidence::Evidence;
 use crate::log::trace::{
     Event, FaultEvent, Header, NodeNumber, PauseKind, Phase, ProcessChange, Record,
 };
+use crate::scenario::hosts::Port;
 use crate::scenario::words::list;
 
 /// The cluster as described by the records so far.
@@ -312,6 +313,12 @@ impl<'t> ClusterModel<'t> {
         self.followers.apply(record);
         if let Some(change) = self.contact.change(record) {
             self.connectivity.contact_changed(&change, record.at_us);
+        }
+        if let Event::Contact(change) = &record.event
+            && change.port == Port::Client
+        {
+            self.connectivity
+                .client_contact_lost(&change.lost, record.at_us);
         }
         match record.event.fault() {
             Some(FaultEvent::Began {
