@@ -49,7 +49,12 @@ impl Fault for Block {
     }
 
     fn words(&self, wording: &Wording<'_>) -> String {
-        let (from, to) = (wording.of(&self.from), wording.of(&self.to));
+        let from = wording.of(&self.from);
+        let to = if self.to == Selector::All {
+            "any node".to_owned()
+        } else {
+            wording.of(&self.to)
+        };
         match self.port {
             None => format!("nothing passes from {from} to {to}"),
             Some(_) => format!("{from} cannot connect to {to}{}", only(self.port)),
