@@ -648,6 +648,24 @@ fn a_server_that_cannot_be_asked_is_an_error() {
 }
 
 #[test]
+fn a_replica_that_is_cut_off_endangers_only_its_own_shard() {
+    let folder = tempfile::tempdir().unwrap();
+    let drill = "config.cluster-node-timeout = 1000
+        cluster.node = [
+            { name = 'm1', address = '192.0.2.1:6379', slots = '0-5460' },
+            { name = 'm2', address = '192.0.2.2:6379', slots = '5461-10922' },
+            { name = 'm3', address = '192.0.2.3:6379', slots = '10923-16383' },
+            { name = 'r1', address = '192.0.2.4:6379', replica-of = 'm1', cut-off = true },
+            { name = 'r2', address = '192.0.2.5:6379', replica-of = 'm2' },
+            { name = 'r3', address = '192.0.2.6:6379', replica-of = 'm3' },
+        ]";
+    std::fs::write(folder.path().join("mine.toml"), drill).unwrap();
+    let table = one_line(&redrill(folder.path(), &["check", "mine.toml"]).out);
+    assert!(table.contains("m1 NO not by itself"), "{table}");
+    assert!(table.contains("m2, m3 ok in"), "{table}");
+}
+
+#[test]
 fn check_shows_what_the_cluster_survives() {
     let folder = tempfile::tempdir().unwrap();
     let text = SIX_NODES.replace("10.2.0.2:6379", "10.1.0.1:6380");

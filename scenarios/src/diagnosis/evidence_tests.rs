@@ -297,10 +297,7 @@ fn only_a_replica_in_a_minority_cannot_take_over() {
         with_suspicions(&[(4, &[2])]),
     );
     only_first_says(&cut_off, &apart, "r1 cannot get the votes");
-    says(
-        &cut_off.drill("made", &[]).unwrap().text,
-        "state = \"stuck\"",
-    );
+    says(&cut_off.drill("made", &[]).unwrap().text, "cut-off = true");
 }
 
 #[test]

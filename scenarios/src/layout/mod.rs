@@ -202,7 +202,8 @@ impl Layout {
     }
 
     pub(crate) fn is_well(&self, node: usize) -> bool {
-        self.troubles[node].condition.is_none()
+        let trouble = &self.troubles[node];
+        trouble.condition.is_none() && !trouble.is_cut_off
     }
 
     /// Whether it is a replica that has never synced.

@@ -1,7 +1,7 @@
 //! Fills the [`State`] from a drill with its damage. A value that runs only assume is unknown there.
 
 use redrill_sim::judge::cluster_state::{
-    Files, Link, Member, Missing, Process, Quorum, Settings, State, Storage,
+    Files, Link, Member, Missing, Process, Settings, State, Storage,
 };
 use redrill_sim::scenario::deployment::Volume;
 
@@ -57,7 +57,7 @@ impl Layout {
         let trouble = &self.troubles[node];
         member.seen.is_replaceable = trouble.lacks_votes.then_some(false);
         if trouble.is_cut_off {
-            member.seen.quorum = Some(Quorum::among(self.masters(), |_| false));
+            member.seen.stands = Some(false);
         }
         match trouble.condition {
             None => {}

@@ -154,6 +154,7 @@ pub(super) fn kind_of_shard(layout: &Layout, master: usize) -> String {
             (
                 layout.scenario.engine_of(node),
                 trouble.condition,
+                trouble.is_cut_off,
                 !trouble.importing.is_empty(),
                 exports(layout, node),
                 layout

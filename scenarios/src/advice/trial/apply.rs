@@ -231,7 +231,7 @@ pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, Strin
                     .for_each(|(_, it)| {
                         it.lacks_address |= *act == Act::ByHand(Work::Find);
                         it.condition = condition;
-                        it.is_cut_off = false;
+                        it.is_cut_off &= *act != Act::ByHand(Work::Reconnect);
                     })
             })
         };

@@ -144,7 +144,7 @@ fn of_lists(imported: &Imported<'_>) -> Option<Diagnostic> {
 
 /// Whether the drill cuts off the nodes of one side too.
 fn is_in_drill(imported: &Imported<'_>, found: &Disagreement) -> bool {
-    let is_cut_off = |node: &usize| imported.trouble(*node).is_cut_off;
+    let is_cut_off = |node: &usize| imported.nodes[*node].is_cut_off;
     found.subjects.iter().all(is_cut_off) || found.observers.iter().all(is_cut_off)
 }
 

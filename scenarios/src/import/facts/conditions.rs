@@ -46,11 +46,14 @@ pub(crate) fn mark_conditions(nodes: &mut [NamedNode], known: &RealCluster, stat
                 // It is missing on the bus, and among the replicas of its master.
                 ReplicaData::Old if state.members[node].process.is_err() => Some(Condition::Down),
                 ReplicaData::Old => Some(Condition::OutOfSync),
-                _ if state.unfit(node) == Ok(Some(Unfit::CutOff)) => Some(Condition::Stuck),
                 ReplicaData::InSync | ReplicaData::Unknown => None,
             },
             None => None,
         };
+        // With a validity factor of 0, the lack of a link does not keep it from an election.
+        named.is_cut_off = named.master.is_some()
+            && named.condition.is_none_or(Condition::lacks_link)
+            && state.unfit(node) == Ok(Some(Unfit::CutOff));
         named.importing = open
             .iter()
             .filter(|it| it.1 == named.node.id && named.master.is_none())
@@ -85,9 +88,7 @@ impl Imported<'_> {
         let named = &self.nodes[node];
         Trouble {
             condition: named.condition,
-            // With a validity factor of 0, the lack of a link does not keep it from an election.
-            is_cut_off: named.condition.is_some_and(Condition::lacks_link)
-                && self.state.unfit(node) == Ok(Some(Unfit::CutOff)),
+            is_cut_off: named.is_cut_off,
             importing: named.importing.ranges(),
             lacks_address: named.lacks_address,
             lacks_shard: named.lacks_shard,

@@ -48,6 +48,8 @@ pub(crate) struct NamedNode {
     /// Whether we take it for down, see [`lost_nodes::mark_lost`].
     pub(crate) is_lost: bool,
     pub(crate) condition: Option<Condition>,
+    /// Whether the drill cuts its cluster bus.
+    pub(crate) is_cut_off: bool,
     pub(crate) importing: SlotSet,
     pub(crate) lacks_address: bool,
     pub(crate) lacks_id: bool,
@@ -83,6 +85,7 @@ impl<'a> Imported<'a> {
                 zone: known.zone_of(node.id).unwrap_or_default().to_owned(),
                 is_lost: false,
                 condition: None,
+                is_cut_off: false,
                 importing: SlotSet::new(),
                 lacks_address: node.address.ip.is_none(),
                 lacks_id: known.has_invented(node.id) || families.added.contains(&node.id),
