@@ -51,6 +51,19 @@ fn appendonly_in_the_file_deletes_a_shard_that_a_plain_restart_keeps() {
     );
 }
 
+/// `incident` advises that.
+#[test]
+fn a_bar_that_is_sent_to_a_frozen_replica_comes_before_its_election() {
+    for (value, failovers) in [("yes", 0), ("no", 1)] {
+        let steps = format!(
+            "at = '1s'; stall = 'r1'; how = 'sigstop'; for = '8s' | at = '2s'; crash = 'm1'; expect = 'any'
+            | at = '8s'; run = 'CONFIG SET cluster-replica-no-failover {value}'; on = 'r1'"
+        );
+        let measures = run_in(WorldKind::Event, "", &steps).measures.unwrap();
+        assert_eq!(measures.failovers.len(), failovers);
+    }
+}
+
 #[test]
 fn a_setting_survives_a_restart_only_after_config_rewrite() {
     let restarts = |rewrites: bool| {

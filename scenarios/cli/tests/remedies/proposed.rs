@@ -485,7 +485,7 @@ fn a_running_replica_with_the_best_copy_replaces_a_master_that_has_restarted_emp
 }
 
 #[test]
-fn the_files_of_a_dead_master_are_saved_before_its_frozen_replica_may_continue() {
+fn the_files_of_a_dead_master_are_saved_and_its_frozen_replica_is_barred_before_that_continues() {
     let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
     let mut nodes = Nodes::without_third(&list);
     nodes.answers.entry(address(4)).or_default().hangs = true;
@@ -495,7 +495,11 @@ fn the_files_of_a_dead_master_are_saved_before_its_frozen_replica_may_continue()
     );
     assert_in_order(
         &nodes.advice(&list),
-        &["Copy the files of m3", "kill -CONT"],
+        &[
+            "Copy the files of m3",
+            "no-failover yes to r3",
+            "kill -CONT",
+        ],
     );
 }
 

@@ -29,7 +29,7 @@ pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
             "cli-options",
             (!known.cli_options.is_empty()).then(|| known.cli_options.clone().into()),
         ),
-        ("config-command", config_command(known).map(Value::from)),
+        ("config-command", known.config_command().map(Value::from)),
         (
             "runs-in",
             known.sign_of_containers().map(|_| "container".into()),
@@ -54,14 +54,17 @@ pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
     }
 }
 
-fn config_command(known: &RealCluster) -> Option<&'static str> {
-    let mut all = known.sources.iter().map(|source| &source.settings);
-    let settings = all.find(|settings| settings.renamed.contains("CONFIG"))?;
-    Some(if settings.disabled.contains("CONFIG") {
-        "disabled"
-    } else {
-        "renamed"
-    })
+impl RealCluster {
+    /// As in a drill. `None` if no source renames `CONFIG`.
+    pub(crate) fn config_command(&self) -> Option<&'static str> {
+        let mut all = self.sources.iter().map(|source| &source.settings);
+        let settings = all.find(|settings| settings.renamed.contains("CONFIG"))?;
+        Some(if settings.disabled.contains("CONFIG") {
+            "disabled"
+        } else {
+            "renamed"
+        })
+    }
 }
 
 fn arguments(known: &RealCluster) -> Option<Value> {
