@@ -93,7 +93,7 @@ pub(crate) struct Promotion {
 }
 
 impl Promotion {
-    pub(super) fn replaces(&self, master: NodeNumber, span: Span) -> bool {
+    pub(crate) fn replaces(&self, master: NodeNumber, span: Span) -> bool {
         self.master == Some(master) && span.contains(self.at_us)
     }
 }

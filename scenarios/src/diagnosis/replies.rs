@@ -43,11 +43,8 @@ impl Replies<'_> {
             names = imported
                 .names_if(|named| answers(named).is_some_and(&has_sign))
                 .unwrap_or_default();
-            let state = &imported.state;
-            is_down = !names.is_empty()
-                && state
-                    .owners()
-                    .any(|master| state.is_stopped_by(master, Stop::Refuses(refusal)));
+            let mut refusing = imported.state.stopped_by(Stop::Refuses(refusal));
+            is_down = !names.is_empty() && refusing.next().is_some();
         }
         let mut shown = names.clone();
         for answers in self.unnamed().filter(|answers| has_sign(answers)) {

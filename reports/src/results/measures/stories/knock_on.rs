@@ -178,9 +178,8 @@ impl<'a> Group<'a> {
         let master = cleared?;
         // A replica may have won just then.
         let failover = self.history.last_failover(self.first.outage);
-        let is_replaced = failover.is_some_and(|failover| {
-            failover.promotion.master == Some(master) && failover.promotion.at_us <= end_us
-        });
+        let is_replaced = failover
+            .is_some_and(|failover| failover.promotion.replaces(master, Span::new(0, end_us)));
         (!is_replaced).then(|| StoryFact::Master(vec![master], MasterFact::MarkStays))
     }
 }

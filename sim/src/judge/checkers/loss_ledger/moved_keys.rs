@@ -51,9 +51,9 @@ impl Causes<'_, '_> {
         if last.index > kept.index && !holders.contains(&last.node) {
             return self.of_importer(slot, last);
         }
-        let after_kept = executions.rsplit(|it| it.index == kept.index).next();
-        let has_left = |later: &&[Execution]| later.iter().any(|it| !holders.contains(&it.node));
-        if let Some(journey) = after_kept.filter(has_left) {
+        let journey =
+            &executions[executions.partition_point(|earlier| earlier.index <= kept.index)..];
+        if journey.iter().any(|later| !holders.contains(&later.node)) {
             // The key has moved away and back. These data have its departure, and lack its return.
             return self.of(slot, journey, lineage.first().copied());
         }
