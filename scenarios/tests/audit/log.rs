@@ -142,8 +142,6 @@ pub(crate) struct Log {
     pub(crate) operations: Vec<Operation>,
     pub(crate) wins: Vec<Win>,
     pub(crate) faults: Vec<Fault>,
-    /// When the table of a node gave slots an owner, as the bits of that time.
-    claims: BTreeSet<(u16, u64)>,
     pub(crate) has_crash: bool,
     pub(crate) has_missed_step: bool,
 }
@@ -160,20 +158,22 @@ impl Log {
         let moved = moved_slots(trace);
         let nodes = &trace.header.nodes;
         let mut log = Self::at_start(&trace.header);
-        let claims = trace
+        // When the table of a node gave slots an owner.
+        let claims: BTreeSet<(u16, u64)> = trace
             .records
             .iter()
             .filter_map(|record| match record.event {
                 Event::Node {
                     node,
                     fact: Fact::SlotsOwned { .. },
-                } => Some((node, ms(record.at_us).to_bits())),
+                } => Some((node, record.at_us)),
                 _ => None,
-            });
-        log.claims = claims.collect();
+            })
+            .collect();
         for record in &trace.records {
             let Event::Operation(operation) = &record.event else {
-                log.observe(&record.event, ms(record.at_us));
+                let takes_slots = |node| claims.contains(&(node, record.at_us));
+                log.observe(&record.event, ms(record.at_us), takes_slots);
                 continue;
             };
             let slot = operation.slot;
@@ -219,12 +219,12 @@ impl Log {
         log
     }
 
-    fn observe(&mut self, event: &Event, at: f64) {
+    fn observe(&mut self, event: &Event, at: f64, takes_slots: impl Fn(u16) -> bool) {
         match event {
             Event::Phase { phase } => {
                 self.phases.insert(*phase, at);
             }
-            Event::Node { node, fact } => self.observe_role(*node, fact, at),
+            Event::Node { node, fact } => self.observe_role(*node, fact, at, takes_slots(*node)),
             Event::Process { node, change } => {
                 self.has_crash |= matches!(change, ProcessChange::Crashed(_));
                 let stopped = &mut self.change(at).stopped;
@@ -279,7 +279,7 @@ impl Log {
         }
     }
 
-    fn observe_role(&mut self, node: u16, fact: &Fact, at: f64) {
+    fn observe_role(&mut self, node: u16, fact: &Fact, at: f64, takes_slots: bool) {
         match fact {
             Fact::Started { id, .. } => {
                 self.ids.insert(*id, node);
@@ -294,10 +294,13 @@ impl Log {
                 master, epoch, how, ..
             } => {
                 let old = self.ids[master];
-                // In Valkey, a master without slots can be replaced too.
-                let takes_slots = self.claims.contains(&(node, at.to_bits()));
                 let shards = &mut self.change(at).shards;
-                let shard = shards.get(&old).copied().filter(|_| takes_slots);
+                // In Valkey, a master without slots can be replaced too.
+                let shard = if takes_slots {
+                    shards.get(&old).copied()
+                } else {
+                    None
+                };
                 shards.extend(shard.map(|shard| (node, shard)));
                 let how = format!("{how:?}").to_lowercase();
                 self.wins.push(Win {

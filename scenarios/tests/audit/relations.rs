@@ -220,7 +220,8 @@ fn config_set(run: &Run) {
     let drill = format!("{case}\n[[step]]\nat = '0s'\non = 'all'\nrun = '{command}'");
     let configured = Run::judge(case, simulate(case, &drill));
     // A node that restarts returns to `[config]`, and one that is cut off from the start is suspected before the command.
-    if configured.log.has_crash || case.has("cut-off = true") {
+    let is_early_cut = |fault: &Fault| fault.at < 0.0 && fault.kind.affects_links();
+    if configured.log.has_crash || configured.log.faults.iter().any(is_early_cut) {
         return longer(run);
     }
     let mut trace = configured.trace.clone();
