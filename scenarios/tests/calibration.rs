@@ -45,7 +45,7 @@ fn simulated_failovers_match_real_servers() {
     let jobs = redrill::cores();
     let seeds = wanted.map_or(SEEDS, |seeds| seeds.parse().unwrap());
     let mut outside = Vec::new();
-    for cell in crate::sample(&cells, if wanted_all { 1 } else { 16 }) {
+    for cell in redrill_testing::sample(&cells, if wanted_all { 1 } else { 16 }) {
         let comparison = compare(cell, 0..seeds, jobs).unwrap_or_else(|error| panic!("{error}"));
         let is_known =
             |row: &str| cell.name == KNOWN_DEVIATION.0 && row.contains(KNOWN_DEVIATION.1);

@@ -333,7 +333,7 @@ fn seeds(first: u64, usual: u64) -> Range<u64> {
 
 #[test]
 fn both_worlds_give_the_same_results() {
-    let all = Vec::from_iter(crate::sample(LIBRARY, 9).map(|drill| drill.name));
+    let all = Vec::from_iter(redrill_testing::sample(LIBRARY, 9).map(|drill| drill.name));
     let (differences, table) = compare(both_worlds(&all, 0, FEW_SEEDS), Certainty::Assumed);
     println!("{table}");
     if differences.is_empty() {

@@ -447,7 +447,7 @@ fn the_library_explains_itself() {
         ("third-of-masters", "and 6 more failed"),
         ("timeout-too-low", "without a majority of the masters"),
     ];
-    for (name, part) in crate::sample(parts, 3) {
+    for (name, part) in redrill_testing::sample(parts, 3) {
         assert_library_says(name, part);
     }
 }

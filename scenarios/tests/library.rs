@@ -80,10 +80,12 @@ fn drills_that_once_raised_a_false_alarm_pass() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data/false-alarms.toml");
     let all = hunt::read(&file).unwrap();
     let (older, newest) = all.split_at(all.len() - 5);
-    let failed = crate::sample(older, 8).chain(newest).filter_map(|it| {
-        let (problem, seed) = (it.problem()?, it.case.seed);
-        Some(format!("{problem}\nwith seed {seed}:\n{}", it.case.text()))
-    });
+    let failed = redrill_testing::sample(older, 8)
+        .chain(newest)
+        .filter_map(|it| {
+            let (problem, seed) = (it.problem()?, it.case.seed);
+            Some(format!("{problem}\nwith seed {seed}:\n{}", it.case.text()))
+        });
     let failed = Vec::from_iter(failed);
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }

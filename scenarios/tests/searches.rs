@@ -82,7 +82,7 @@ fn the_ends_of_each_range_hold_in_plain_runs_for_every_kind_of_number() {
             "config.cluster-node-timeout=300..3000",
         ),
     ];
-    for (step, find) in crate::sample(kinds, 2) {
+    for (step, find) in redrill_testing::sample(kinds, 2) {
         let found = found(step, find, &[NO_FAILOVER]);
         assert!(ranges(&found).contains(&Missed::Never), "{find}\n{found}");
         assert!(ranges(&found).contains(&Missed::Always), "{find}\n{found}");

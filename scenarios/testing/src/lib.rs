@@ -4,8 +4,10 @@ mod dice;
 mod generated;
 mod open_failures;
 mod ports;
+mod sample;
 
 pub use dice::Dice;
 pub use generated::{Generated, parse_seeds};
 pub use open_failures::OpenFailures;
 pub use ports::{FREE_PORTS, free_port};
+pub use sample::sample;

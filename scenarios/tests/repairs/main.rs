@@ -43,7 +43,7 @@ use std::env;
 use std::path::Path;
 
 use redrill::sim::in_parallel;
-use redrill_testing::{Generated, OpenFailures, parse_seeds};
+use redrill_testing::{Generated, OpenFailures, parse_seeds, sample};
 
 use case::Case;
 use referee::{Saves, Verdict};
@@ -101,9 +101,13 @@ fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_w
     suite.judge(|index, server| states[numbers[index] as usize].case(server));
 }
 
+/// Each fourth one, or all with `LONG_TESTS`.
 #[test]
-fn the_repair_of_each_saved_drill_keeps_as_many_writes_as_the_best_simple_way() {
-    let names = env::var("REPAIR_DRILL").map_or_else(|_| saved::names(), |name| vec![name]);
+fn the_repair_of_a_saved_drill_keeps_as_many_writes_as_the_best_simple_way() {
+    let names = match env::var("REPAIR_DRILL") {
+        Ok(name) => vec![name],
+        Err(_) => sample(saved::names(), 4).collect(),
+    };
     let named = |name: &String| Named {
         name: name.clone(),
         selection: format!("REPAIR_DRILL={name}"),

@@ -118,7 +118,10 @@ impl Operator {
     fn shell(&self, script: &str) -> Ended {
         // A pause must last in the time of the servers, and they may be slower than they are asked to be.
         let clock = format!("now() {{ {}; }}", self.served.time_command());
-        let sleep = "sleep() { local end=$(($(now) + $1 * 1000)); while (($(now) < end)); do command sleep 0.05; done; }";
+        let sleep = format!(
+            "sleep() {{ local left=$(($1 * 1000)); local end=$(($(now) + left))
+            while ((left > 0)); do command sleep $((left / {SPEED} + 10))e-3; left=$((end - $(now))); done; }}"
+        );
         let date = "date() { echo $(($(now) / 1000)); }";
         let file = self.folder.path().join("plan.sh");
         std::fs::write(

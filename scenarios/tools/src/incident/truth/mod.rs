@@ -127,13 +127,14 @@ fn no_statement_about_damaged_logs_is_false_and_whole_logs_show_the_failover() {
     }
 }
 
+/// Each third one, or all with `LONG_TESTS`.
 #[test]
 fn logs_that_once_led_to_a_false_statement_lead_to_none() {
     if runs::lacks_server() {
         return;
     }
     let mut tally = Tally::default();
-    for (seed, damage) in ONCE_FALSE {
+    for (seed, damage) in redrill_testing::sample(ONCE_FALSE, 3) {
         let world = runs::world(seed, None).unwrap();
         (0..5).for_each(|draw| tally.judge(&world, &damage.apply(&world, draw)));
     }
