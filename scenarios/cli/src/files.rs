@@ -5,6 +5,7 @@ use std::fs::{File, TryLockError};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use clap::builder::{PathBufValueParser, TypedValueParser};
 use redrill::reports::calibration::measured::{self, Cell};
 use redrill::reports::calibration::{Comparison, picture, table};
 use redrill::reports::charts::{self, Chart, ReferencePoint};
@@ -288,6 +289,17 @@ pub(crate) fn timeline(trace: &Trace) -> Styled {
 /// A message that names the file.
 pub(crate) fn write_text(path: &Path, text: &str) -> Result<(), String> {
     write(path, text.as_bytes())
+}
+
+/// Parses the name of a file for a result. `--junit drills/*.toml` would otherwise replace the first drill.
+pub(crate) fn result_path() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|path| {
+        let is_input = path.extension().is_some_and(|ending| ending == "toml" || ending == "conf");
+        if is_input && path.is_file() {
+            return Err("this option writes to its file, and that is a drill or a configuration. Give it another name");
+        }
+        Ok(path)
+    })
 }
 
 /// Writes a file that the user has named, whatever is there.

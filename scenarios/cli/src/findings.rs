@@ -36,7 +36,7 @@ pub(crate) struct FindingsArguments {
     #[arg(long, value_name = "N|A..B", default_value = "10")]
     seeds: Seeds,
     /// Also write the table to this file, in Markdown.
-    #[arg(long, value_name = "FILE", requires = "server")]
+    #[arg(long, value_name = "FILE", requires = "server", value_parser = files::result_path())]
     markdown: Option<PathBuf>,
     /// The format of the results on standard output.
     #[arg(long, value_enum, default_value_t = Format::Human)]

@@ -80,13 +80,13 @@ pub(crate) struct RunArguments {
     #[command(flatten)]
     view: ViewArguments,
     /// Write a JUnit file with one test case for each seed and each expectation.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = files::result_path())]
     junit: Option<PathBuf>,
     /// Append a summary in Markdown to a file, such as $GITHUB_STEP_SUMMARY.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", value_parser = files::result_path())]
     markdown: Option<PathBuf>,
     /// Write the event log of a single run for https://ui.perfetto.dev.
-    #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
+    #[arg(long, value_name = "FILE", conflicts_with = "seeds", value_parser = files::result_path())]
     perfetto: Option<PathBuf>,
     /// Number of threads; one per core by default. The results do not depend on it.
     #[arg(long, value_name = "N")]

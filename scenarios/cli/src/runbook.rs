@@ -24,7 +24,7 @@ pub(crate) struct RunbookArguments {
     #[command(flatten)]
     pub(crate) prediction: PredictionArguments,
     /// The file to write. By default the runbook is printed.
-    #[arg(long, short, value_name = "FILE")]
+    #[arg(long, short, value_name = "FILE", value_parser = files::result_path())]
     out: Option<PathBuf>,
 }
 

@@ -590,6 +590,27 @@ fn only_one_seed_of_each_kind_of_failure_is_drawn() {
 }
 
 #[test]
+fn no_option_writes_its_result_over_a_drill() {
+    let folder = tempfile::tempdir().unwrap();
+    let (file, drill) = (folder.path().join("a.toml"), "duration = '1s'");
+    std::fs::write(&file, drill).unwrap();
+    for [command, option] in [
+        ["run", "--junit"],
+        ["run", "--markdown"],
+        ["run", "--perfetto"],
+        ["runbook", "--out"],
+    ] {
+        let done = redrill(folder.path(), &[command, option, "a.toml", "kill-master"]);
+        assert!(
+            done.code == 2 && done.err.contains("Give it another name"),
+            "{}",
+            done.err
+        );
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), drill);
+    }
+}
+
+#[test]
 fn an_invalid_drill_does_not_leave_the_junit_file_of_an_earlier_run() {
     let folder = tempfile::tempdir().unwrap();
     let junit = folder.path().join("junit.xml");
