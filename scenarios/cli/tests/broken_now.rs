@@ -87,6 +87,24 @@ fn a_result_to_share_has_no_address_of_the_list() {
 }
 
 #[test]
+fn a_cut_reply_of_cluster_shards_is_named_and_gets_no_repair() {
+    let folder = tempfile::tempdir().unwrap();
+    let shard = |slots: &str, digit: &str| {
+        let id = digit.repeat(40);
+        format!("slots {slots} nodes id {id} port 6379 ip 192.0.2.{digit} role master ")
+    };
+    let text = shard("0 5460", "1") + "health online " + &shard("5461 10922", "2");
+    std::fs::write(folder.path().join("cut.txt"), text.replace(' ', "\n")).unwrap();
+    let done = redrill(folder.path(), &["incident", "cut.txt"]);
+    assert_eq!((done.code, done.out.as_str()), (3, ""), "{}", done.err);
+    assert!(
+        one_line(&done.err).contains("in cut.txt is too damaged"),
+        "{}",
+        done.err
+    );
+}
+
+#[test]
 fn a_healthy_reply_without_a_list_is_not_called_ok() {
     let out = incident(&tempfile::tempdir().unwrap(), "role:master\n", &[]);
     assert!(out.starts_with("UNKNOWN"), "{out}");

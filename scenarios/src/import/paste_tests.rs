@@ -317,6 +317,48 @@ fn a_line_that_is_cut_at_any_place_is_named() {
 }
 
 #[test]
+fn a_list_of_shards_that_ends_within_a_node_or_before_the_nodes_of_a_shard_is_refused() {
+    for_drawn_clusters(|cluster, dice| {
+        let text = cluster.print(Format::Shards, dice);
+        let key = dice.pick(&["\nnodes\n", "\nip\n", "\nhealth\n"]);
+        let text = &text[..text.rfind(key).unwrap()];
+        let error = RealCluster::parse(text, "").expect_err(text);
+        assert!(error.to_string().contains("the list is cut"), "{error}");
+    });
+}
+
+#[test]
+fn a_check_that_lacks_a_replica_of_its_first_lines_is_refused() {
+    let cluster = Cluster::draw(&mut Dice::new(0));
+    let master = &cluster.0[0];
+    let parts = Vec::from_iter((0..cluster.0.len()).map(|index| cluster.checked(index)));
+    let text = |parts: &[String]| {
+        let (ip, id) = (&master.ip, &master.id[..8]);
+        format!(
+            "{ip}:6379 ({id}...) -> 0 keys | 9 slots | 1 slaves.\n{}",
+            parts.concat()
+        )
+    };
+    reads_as(&text(&parts), &cluster);
+    let masters = cluster
+        .0
+        .iter()
+        .filter(|node| node.master.is_none())
+        .count();
+    let error = RealCluster::parse(&text(&parts[..masters]), "").unwrap_err();
+    assert!(error.to_string().contains("0 of the 1 replicas"), "{error}");
+}
+
+#[test]
+fn a_drill_is_not_taken_for_the_configuration_of_a_server() {
+    let error = RealCluster::parse("[config]\ncluster-node-timeout = 5000\n", "").unwrap_err();
+    assert!(
+        error.to_string().contains("does not list the nodes"),
+        "{error}"
+    );
+}
+
+#[test]
 fn a_former_master_is_assumed_in_the_shard_that_it_had() {
     for_drawn_clusters(|before, dice| {
         let after = before.after_failover();

@@ -11,6 +11,7 @@ mod state;
 
 use std::path::PathBuf;
 
+use redrill::reports::diagnostics::codes;
 use redrill_tools::incident::IncidentError;
 
 use super::{Exit, Format};
@@ -96,9 +97,16 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
         Ok(found) => found,
         Err(IncidentError::NoServer) if !needs_logs => Found::new(""),
         Err(error @ IncidentError::NoServer) if !state.cluster.shows_state() => {
-            let mut sentences = vec![format!(
-                "{error}. It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO."
-            )];
+            let has_list = warnings
+                .iter()
+                .any(|warning| warning.code == codes::INCOMPLETE_LIST);
+            let mut sentences = vec![if has_list {
+                "give redrill one whole list: redis-cli CLUSTER NODES > nodes.txt.".to_owned()
+            } else {
+                format!(
+                    "{error}. It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO."
+                )
+            }];
             sentences.extend(
                 warnings
                     .iter()

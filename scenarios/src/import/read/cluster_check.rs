@@ -70,6 +70,9 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
         return Err(error);
     }
     check_complete(unfinished)?;
+    if !plain.contains("agree about") {
+        lines(&plain).try_for_each(|line| check_replicas(&line, &nodes))?;
+    }
     Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
 }
 
@@ -101,6 +104,34 @@ fn check_complete(unfinished: Option<Word<'_>>) -> Result<(), NodesConfError> {
         }),
         None => Ok(()),
     }
+}
+
+/// For an output without its end. Its first lines count the replicas: `10.0.0.1:6379 (9d4f863d...) -> ... | 1 slaves.`
+fn check_replicas(line: &[Word<'_>], nodes: &[SavedNode]) -> Result<(), NodesConfError> {
+    let [.., count, unit] = line else {
+        return Ok(());
+    };
+    let prefix = line
+        .iter()
+        .find_map(|word| word.text.strip_prefix('(')?.strip_suffix("...)"));
+    let (Some(prefix), Ok(announced), "slaves." | "replicas.") =
+        (prefix, count.text.parse::<usize>(), unit.text)
+    else {
+        return Ok(());
+    };
+    let masters = nodes.iter().filter_map(|node| node.replica_of);
+    let listed = masters
+        .filter(|master| master.to_string().starts_with(prefix))
+        .count();
+    if nodes.is_empty() || listed >= announced {
+        return Ok(());
+    }
+    Err(NodesConfError {
+        problem: format!(
+            "the list below is cut: it has {listed} of the {announced} replicas of this master"
+        ),
+        ..count.wrong("node", "")
+    })
 }
 
 /// What is left of `M:` or `S:` in a line that has no valid id.

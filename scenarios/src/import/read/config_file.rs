@@ -105,9 +105,12 @@ impl NodeSettings {
 pub(crate) fn is_configuration(text: &str) -> bool {
     // A password can look like the id of a node.
     let lists_node = |line: &str| pasted::id_start(line).is_some() && !is_directive_line(line);
+    let is_of_drill = |line: &str| line.split_whitespace().nth(1) == Some("=");
     let mut lines = text.lines().filter(|line| !line.starts_with(['#']));
     !lines.any(|line| lists_node(line) && !line.starts_with("user "))
-        && text.lines().any(is_directive_line)
+        && text
+            .lines()
+            .any(|line| is_directive_line(line) && !is_of_drill(line))
 }
 
 /// The directive of a line, in small letters, and the rest.

@@ -105,6 +105,11 @@ pub(crate) fn printed_nodes(text: &str) -> Result<Vec<SavedNode>, ImportError> {
     Ok(printed_list(text)?.nodes)
 }
 
+/// Whether it is a part of what `CLUSTER SHARDS` or `redis-cli --cluster check` prints.
+pub(crate) fn is_cut(text: &str) -> bool {
+    text.contains("slots") && (shards::parse(text).is_err() || cluster_check::parse(text).is_err())
+}
+
 fn printed_list(text: &str) -> Result<NodeList, ImportError> {
     // The short lines of CLUSTER SHARDS can look like wrapped ones.
     if !text.contains("connected")

@@ -40,7 +40,7 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
         let span = text
             .rfind(&id)
             .map_or(0..0, |start| start..start + id.len());
-        let problem = "the id or the role of this node is cut or missing".to_owned();
+        let problem = "the list is cut here, or this node lacks its id or its role".to_owned();
         return Err(lists::damage(text, span, "node", problem));
     }
     Ok(Some(reader.nodes).filter(|nodes| !nodes.is_empty()))
@@ -64,7 +64,7 @@ fn read(text: &str) -> Option<Reader> {
             false => reader.slot(word),
         }
     }
-    reader.end_shard();
+    reader.end_text();
     Some(reader)
 }
 
@@ -121,8 +121,10 @@ struct Reader {
     shard: usize,
     reads_slots: bool,
     slots: Vec<u16>,
-    /// The id of the first node that is not complete.
+    /// The first word of the first node or shard that is not complete.
     damaged: Option<String>,
+    /// The last node whose `health` was read. That comes after its role.
+    last_whole: Option<NodeId>,
     zones: BTreeMap<NodeId, String>,
 }
 
@@ -165,7 +167,10 @@ impl Reader {
             "role" if matches!(value.as_str(), "replica" | "slave") => {
                 node.flags |= NodeFlags::REPLICA
             }
-            "health" if value.starts_with("fail") => node.flags |= NodeFlags::FAIL,
+            "health" => {
+                node.flags.set(NodeFlags::FAIL, value.starts_with("fail"));
+                self.last_whole = Some(node.id);
+            }
             "availability-zone" if !value.is_empty() => {
                 self.zones.insert(node.id, value.clone());
             }
@@ -177,6 +182,19 @@ impl Reader {
         let slot: Option<u16> = word.parse().ok();
         let slot = slot.filter(|slot| usize::from(*slot) < SLOT_COUNT);
         self.slots.extend(slot.filter(|_| self.reads_slots));
+    }
+
+    /// A text that ends within a shard lacks the rest of the list.
+    fn end_text(&mut self) {
+        let (first_slot, before) = (self.slots.first().copied(), self.shard);
+        self.end_shard();
+        let cut = match (self.nodes[before..].last(), self.last_whole) {
+            (_, None) => None,
+            (None, Some(_)) => first_slot.map(|slot| slot.to_string()),
+            (Some(last), Some(whole)) if last.id != whole => Some(last.id.to_string()),
+            (Some(_), Some(_)) => None,
+        };
+        self.damaged = self.damaged.take().or(cut);
     }
 
     /// Gives the slots to the master, and the master to its replicas.

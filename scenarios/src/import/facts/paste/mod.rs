@@ -133,8 +133,9 @@ impl File {
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
             return Some(LeftOut::Outdated(self.name.clone()));
         }
-        (self.list.is_none() && self.lines.has(Kind::Node))
-            .then(|| LeftOut::DamagedList(self.name.clone()))
+        let has_damaged_list = self.list.is_none()
+            && (self.lines.has(Kind::Node) || lists::is_cut(&self.lines.only(&[Kind::Other])));
+        has_damaged_list.then(|| LeftOut::DamagedList(self.name.clone()))
     }
 
     fn used(&self, has_state: bool, has_list: bool) -> Option<(String, Vec<Part>)> {
