@@ -183,6 +183,22 @@ fn a_default_of_redis_is_kept_for_valkey() {
 }
 
 #[test]
+fn a_misspelled_directive_is_a_warning_and_one_of_a_module_is_not() {
+    let warnings = |line: &str| {
+        made(&configured(
+            "redis-7.0",
+            &[&format!("appendonly yes\n{line}")],
+        ))
+        .warnings
+    };
+    says(
+        &warnings("cluster-node-timout 3000"),
+        "If it means cluster-node-timeout",
+    );
+    assert!(!warnings("search-timeout 3000").contains("If it means"));
+}
+
+#[test]
 fn a_value_that_redrill_does_not_know_is_a_warning() {
     let file = "shutdown-on-sigterm safe failover\ncluster-replica-no-failover if-empty\nrepl-rdb-channel no";
     let made = made(&configured("valkey-9.1", &[file]));

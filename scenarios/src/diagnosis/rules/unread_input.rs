@@ -18,7 +18,7 @@ use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::gaps::{Cause, Gap, PLAIN_COMMAND};
 use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
-use crate::import::read::settings::is_default;
+use crate::import::read::settings::{is_default, settings};
 
 impl LeftOut {
     #[must_use]
@@ -106,6 +106,7 @@ pub(crate) fn of_addresses(known: &RealCluster) -> impl Iterator<Item = Diagnost
 pub(crate) fn of_settings(chosen: &ChosenSettings<'_>) -> Vec<Diagnostic> {
     let mut all = BTreeSet::new();
     for settings in chosen.sources() {
+        all.extend(settings.left_out.iter().filter_map(|name| of_typo(name)));
         for (name, value) in &settings.unknown_values {
             all.insert(format!(
                 "redrill does not know `{value}` for {name}, so the drill runs without this value."
@@ -127,6 +128,18 @@ pub(crate) fn of_settings(chosen: &ChosenSettings<'_>) -> Vec<Diagnostic> {
     all.into_iter()
         .map(|sentences| unread().consequence(sentences))
         .collect()
+}
+
+/// Other unknown directives are probably those of a newer server, or of a module.
+fn of_typo(name: &str) -> Option<String> {
+    if Config::directive(name).is_some() {
+        return None;
+    }
+    let meant = settings().find(|known| strsim::damerau_levenshtein(name, known) <= 2)?;
+    Some(format!(
+        "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
+         not start with an unknown directive."
+    ))
 }
 
 /// Whether a value is the default of all engines that have its directive.
