@@ -73,6 +73,7 @@ fn messages_about_mistakes_hide_passwords() {
         "[config]\nrequirepass = S3cret",
         "[config]\nrequirepass S3cret",
         "[config]\nrequirpass = 'S3cret'",
+        "[config]\nrequirepas = 'S3cret'",
         "requirepass = 'S3cret'",
         "config = { requirepass = 'S3cret', hz = 'fast' }",
         "config.requirepass = ['S3cret']",

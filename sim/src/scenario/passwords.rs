@@ -12,13 +12,15 @@ pub const HIDDEN: &str = "(redacted)";
 /// The ACL rules that contain a password or its hash begin with these.
 pub(crate) const RULES: [char; 4] = ['>', '<', '#', '!'];
 
-/// Whether a directive of this name sets a password. Only the end counts, so most misspelled names do too.
+/// Whether a directive of this name sets a password. The start or the end is enough, so most misspelled names do too.
 #[must_use]
 pub fn is_directive(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    ["pass", "password", "auth"]
-        .iter()
-        .any(|end| name.ends_with(end))
+    let (starts, ends) = (
+        ["requirep", "mastera", "primarya"],
+        ["pass", "password", "auth"],
+    );
+    starts.iter().any(|start| name.starts_with(start)) || ends.iter().any(|end| name.ends_with(end))
 }
 
 /// The value of a directive as results show it.
