@@ -194,7 +194,9 @@ impl<R: BufRead> Lines<R> {
         // Some editors put a byte order mark in front of the first line.
         let text = self.text.trim_start_matches('\u{feff}');
         let line = self.line;
-        serde_json::from_str(text).map_err(|source| match source.is_eof() {
+        // Other JSON, such as a summary, has several lines for one value.
+        let is_other_json = line == 1 && text.trim() == "{";
+        serde_json::from_str(text).map_err(|source| match source.is_eof() && !is_other_json {
             true => TraceError::CutOff { line },
             false => TraceError::Line {
                 line,
@@ -324,6 +326,11 @@ mod tests {
             Err(TraceError::CutOff { line: 3 })
         ));
         assert!(matches!(read(&b""[..]), Err(TraceError::Empty)));
+        let summary = read(&b"{\n  \"runs\": []\n}\n"[..]).unwrap_err();
+        assert_eq!(
+            summary.to_string(),
+            "line 1 of the event log is not a header"
+        );
     }
 
     /// The sample after its header was edited as text.
