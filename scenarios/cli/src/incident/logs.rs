@@ -50,7 +50,7 @@ pub(super) fn diagnose(
     let (mut incident, _) = subject(arguments, &incidents)?;
     found.names_in_logs = incidents.real_names();
     if !incident.remarks.is_empty() {
-        found.otherwise = "These logs prove no outage";
+        found.otherwise = "These logs do not show whether there was an outage";
         found.is_unknown = true;
     }
     found.logged = last_moment(&incidents);
