@@ -105,6 +105,18 @@ fn a_cut_reply_of_cluster_shards_is_named_and_gets_no_repair() {
 }
 
 #[test]
+fn the_log_of_a_program_that_speaks_of_slots_and_nodes_is_no_damaged_list() {
+    let log =
+        "refreshing slots from 6 nodes\npod redis-0 has role master\nrequest id 4711 timed out\n";
+    let out = incident(
+        &tempfile::tempdir().unwrap(),
+        &format!("role:master\n{log}"),
+        &[],
+    );
+    assert!(!out.contains("too damaged"), "{out}");
+}
+
+#[test]
 fn a_healthy_reply_without_a_list_is_not_called_ok() {
     let out = incident(&tempfile::tempdir().unwrap(), "role:master\n", &[]);
     assert!(out.starts_with("UNKNOWN"), "{out}");

@@ -317,10 +317,14 @@ fn a_line_that_is_cut_at_any_place_is_named() {
 }
 
 #[test]
-fn a_list_of_shards_that_ends_within_a_node_or_before_the_nodes_of_a_shard_is_refused() {
+fn a_list_of_shards_that_ends_within_a_node_is_refused_and_one_with_text_after_it_is_not() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(Format::Shards, dice);
-        let key = dice.pick(&["\nnodes\n", "\nip\n", "\nhealth\n"]);
+        reads_as(
+            &format!("{text}Why do the slots 5461 to 10922 not move?"),
+            cluster,
+        );
+        let key = dice.pick(&["\nip\n", "\nhealth\n"]);
         let text = &text[..text.rfind(key).unwrap()];
         let error = RealCluster::parse(text, "").expect_err(text);
         assert!(error.to_string().contains("the list is cut"), "{error}");
@@ -340,6 +344,9 @@ fn a_check_that_lacks_a_replica_of_its_first_lines_is_refused() {
         )
     };
     reads_as(&text(&parts), &cluster);
+    let failed_over = cluster.after_failover();
+    let later = Vec::from_iter((0..parts.len()).map(|index| failed_over.checked(index)));
+    reads_as(&text(&later), &failed_over);
     let masters = cluster
         .0
         .iter()

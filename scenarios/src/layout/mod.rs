@@ -288,6 +288,8 @@ impl Layout {
                 (None, Some(ip)) => Some(std::net::SocketAddr::new(ip, spec.port).to_string()),
                 (None, None) => Some(format!(":{}", spec.port)),
             };
+            let trouble = &self.troubles[node];
+            let state = trouble.condition.map(Condition::word);
             PlacedNode {
                 name: spec.name.clone(),
                 zone: self.scenario.cluster.zones[spec.zone].clone(),
@@ -295,7 +297,9 @@ impl Layout {
                 address,
                 shard: shards[node].map(|it| it + 1),
                 is_master: spec.replica_of.is_none(),
-                state: self.troubles[node].condition.map(|it| it.word().to_owned()),
+                state: state
+                    .or(trouble.is_cut_off.then_some("cut-off"))
+                    .map(str::to_owned),
             }
         });
         placed.collect()

@@ -18,7 +18,7 @@ use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::gaps::{Cause, Gap, PLAIN_COMMAND};
 use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
-use crate::import::read::settings::{is_default, settings};
+use crate::import::read::settings::is_default;
 
 impl LeftOut {
     #[must_use]
@@ -135,7 +135,7 @@ fn of_typo(name: &str) -> Option<String> {
     if Config::directive(name).is_some() {
         return None;
     }
-    let meant = settings().find(|known| strsim::damerau_levenshtein(name, known) <= 2)?;
+    let meant = Config::default().suggest(name)?;
     Some(format!(
         "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
          not start with an unknown directive."

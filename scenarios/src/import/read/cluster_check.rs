@@ -119,11 +119,16 @@ fn check_replicas(line: &[Word<'_>], nodes: &[SavedNode]) -> Result<(), NodesCon
     else {
         return Ok(());
     };
-    let masters = nodes.iter().filter_map(|node| node.replica_of);
-    let listed = masters
-        .filter(|master| master.to_string().starts_with(prefix))
+    let is_meant = |id: NodeId| id.to_string().starts_with(prefix);
+    // The count may be from before a failover.
+    let is_master = nodes
+        .iter()
+        .any(|node| node.replica_of.is_none() && is_meant(node.id));
+    let listed = nodes
+        .iter()
+        .filter(|node| node.replica_of.is_some_and(is_meant))
         .count();
-    if nodes.is_empty() || listed >= announced {
+    if !is_master || listed >= announced {
         return Ok(());
     }
     Err(NodesConfError {

@@ -121,7 +121,7 @@ struct Reader {
     shard: usize,
     reads_slots: bool,
     slots: Vec<u16>,
-    /// The first word of the first node or shard that is not complete.
+    /// The id of the first node that is not complete.
     damaged: Option<String>,
     /// The last node whose `health` was read. That comes after its role.
     last_whole: Option<NodeId>,
@@ -184,17 +184,14 @@ impl Reader {
         self.slots.extend(slot.filter(|_| self.reads_slots));
     }
 
-    /// A text that ends within a shard lacks the rest of the list.
+    /// A text that ends within a node lacks the rest of the list.
     fn end_text(&mut self) {
-        let (first_slot, before) = (self.slots.first().copied(), self.shard);
         self.end_shard();
-        let cut = match (self.nodes[before..].last(), self.last_whole) {
-            (_, None) => None,
-            (None, Some(_)) => first_slot.map(|slot| slot.to_string()),
-            (Some(last), Some(whole)) if last.id != whole => Some(last.id.to_string()),
-            (Some(_), Some(_)) => None,
-        };
-        self.damaged = self.damaged.take().or(cut);
+        if let Some((last, whole)) = self.nodes.last().zip(self.last_whole)
+            && last.id != whole
+        {
+            self.damaged.get_or_insert_with(|| last.id.to_string());
+        }
     }
 
     /// Gives the slots to the master, and the master to its replicas.
