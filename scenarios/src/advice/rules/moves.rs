@@ -227,6 +227,7 @@ impl Way {
     }
 
     /// Moves that lead to a shard without a replica only shift that gap. They come last, or a cycle would open a second one.
+    /// They begin at the shard that gets no replica back, so that each further one has a replica to spare.
     fn last_replica(&self) -> Option<usize> {
         let masters = self.nodes.iter().filter(|mover| mover.now.is_master);
         let mut lead_to_gap: Vec<_> = (masters.map(|master| master.now.shard))
@@ -237,7 +238,12 @@ impl Way {
         }) {
             lead_to_gap.push(self.nodes[node].now.shard);
         }
+        let gets_replica = |shard| {
+            self.find(|other| other.must_move() && other.wanted.shard == shard)
+                .is_some()
+        };
         self.find(|mover| mover.must_move() && !lead_to_gap.contains(&mover.wanted.shard))
+            .or_else(|| self.find(|mover| mover.must_move() && !gets_replica(mover.now.shard)))
             .or_else(|| self.find(Mover::must_move))
     }
 
@@ -485,10 +491,10 @@ mod tests {
         })
     }
 
-    #[test]
-    fn a_cycle_ends_before_a_shard_gives_its_last_replica_to_one_without_any() {
+    /// For four masters that stay, and the replicas n4 to n6, each with its present shard and its wanted one.
+    fn order_of_moves(replicas: [(usize, usize); 3]) -> Vec<String> {
         let masters = (0..4).map(|shard| (shard, shard, true));
-        let replicas = [(1, 0, false), (2, 3, false), (3, 2, false)];
+        let replicas = replicas.map(|(now, wanted)| (now, wanted, false));
         let each = masters.chain(replicas).enumerate();
         let nodes = Vec::from_iter(each.map(|(index, (now, wanted, is_master))| {
             let [now, wanted] = [now, wanted].map(|shard| Seat {
@@ -506,8 +512,17 @@ mod tests {
         let drill = crate::Drill::parse("").unwrap();
         let change = change(&nodes, &drill.layout(&[]).unwrap()).unwrap();
         let moves = (change.acts()).filter(|(_, act)| matches!(act, Act::BeginMove { .. }));
-        let order = Vec::from_iter(moves.map(|(node, _)| node));
-        assert_eq!(order, ["n5", "n6", "n4"]);
+        moves.map(|(node, _)| node.to_owned()).collect()
+    }
+
+    #[test]
+    fn a_cycle_ends_before_a_shard_gives_its_last_replica_to_one_without_any() {
+        assert_eq!(order_of_moves([(1, 0), (2, 3), (3, 2)]), ["n5", "n6", "n4"]);
+    }
+
+    #[test]
+    fn a_chain_of_moves_begins_at_the_shard_that_gets_no_replica_back() {
+        assert_eq!(order_of_moves([(1, 2), (2, 0), (3, 1)]), ["n6", "n4", "n5"]);
     }
 
     proptest! {
