@@ -698,7 +698,10 @@ fn a_master_that_is_down_from_the_start_may_be_replaced_during_the_drill() {
 
 #[test]
 fn a_master_that_lacks_replicas_blames_the_step_that_has_cut_its_own() {
-    for own in ["", ", port = 'client'"] {
+    for (own, words) in [
+        ("", "from r1 to m1"),
+        (", port = 'client'", "r1 cannot connect to m1"),
+    ] {
         for other in [
             "cut = 'r3'",
             "block = { from = 'r3', to = 'all' }, port = 'client'",
@@ -710,7 +713,10 @@ fn a_master_that_lacks_replicas_blames_the_step_that_has_cut_its_own() {
                     {{ at = '4s', {other}, for = '5s' }},
                 ]"
             )));
-            assert!(story.contains("Step 1: "), "{story}");
+            assert!(
+                story.contains("Step 1: ") && story.contains(words),
+                "{story}"
+            );
             assert!(
                 !story.contains("cuts off r3") && !story.contains("Step 2"),
                 "{story}"
