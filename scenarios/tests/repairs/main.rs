@@ -101,12 +101,17 @@ fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_w
     suite.judge(|index, server| states[numbers[index] as usize].case(server));
 }
 
-/// Each fourth one, or all with `LONG_TESTS`.
+/// The open failures and each fourth of the others, or all with `LONG_TESTS`.
 #[test]
 fn the_repair_of_a_saved_drill_keeps_as_many_writes_as_the_best_simple_way() {
     let names = match env::var("REPAIR_DRILL") {
         Ok(name) => vec![name],
-        Err(_) => sample(saved::names(), 4).collect(),
+        Err(_) => {
+            let open = OpenFailures::of(REPAIRS.part);
+            let is_open = |name: &String| open.names().any(|listed| listed == name);
+            let (listed, others): (Vec<_>, Vec<_>) = saved::names().into_iter().partition(is_open);
+            listed.into_iter().chain(sample(others, 4)).collect()
+        }
     };
     let named = |name: &String| Named {
         name: name.clone(),
