@@ -1,5 +1,6 @@
 //! Reads the output of `redis-cli --cluster check`. `create`, `fix` and `reshard` print the same.
 
+use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 use std::ops::Range;
 use std::sync::Arc;
@@ -71,7 +72,8 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
     }
     check_complete(unfinished)?;
     if !plain.contains("agree about") {
-        lines(&plain).try_for_each(|line| check_replicas(&line, &nodes))?;
+        let counts = replica_counts(&nodes);
+        lines(&plain).try_for_each(|line| check_replicas(&line, &counts))?;
     }
     Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
 }
@@ -106,8 +108,23 @@ fn check_complete(unfinished: Option<Word<'_>>) -> Result<(), NodesConfError> {
     }
 }
 
+/// By the id of each master.
+fn replica_counts(nodes: &[SavedNode]) -> BTreeMap<String, usize> {
+    let masters = nodes.iter().filter(|node| node.replica_of.is_none());
+    let mut counts = BTreeMap::from_iter(masters.map(|node| (node.id.to_string(), 0)));
+    for master in nodes.iter().filter_map(|node| node.replica_of) {
+        counts
+            .entry(master.to_string())
+            .and_modify(|count| *count += 1);
+    }
+    counts
+}
+
 /// For an output without its end. Its first lines count the replicas: `10.0.0.1:6379 (9d4f863d...) -> ... | 1 slaves.`
-fn check_replicas(line: &[Word<'_>], nodes: &[SavedNode]) -> Result<(), NodesConfError> {
+fn check_replicas(
+    line: &[Word<'_>],
+    counts: &BTreeMap<String, usize>,
+) -> Result<(), NodesConfError> {
     let [.., count, unit] = line else {
         return Ok(());
     };
@@ -119,18 +136,12 @@ fn check_replicas(line: &[Word<'_>], nodes: &[SavedNode]) -> Result<(), NodesCon
     else {
         return Ok(());
     };
-    let is_meant = |id: NodeId| id.to_string().starts_with(prefix);
-    // The count may be from before a failover.
-    let is_master = nodes
-        .iter()
-        .any(|node| node.replica_of.is_none() && is_meant(node.id));
-    let listed = nodes
-        .iter()
-        .filter(|node| node.replica_of.is_some_and(is_meant))
-        .count();
-    if !is_master || listed >= announced {
+    // The count may be from before a failover, so the node may be no master.
+    let master = counts.range(prefix.to_owned()..).next();
+    let too_few = master.filter(|(id, listed)| id.starts_with(prefix) && **listed < announced);
+    let Some((_, listed)) = too_few else {
         return Ok(());
-    }
+    };
     Err(NodesConfError {
         problem: format!(
             "the list below is cut: it has {listed} of the {announced} replicas of this master"
