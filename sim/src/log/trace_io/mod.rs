@@ -190,19 +190,21 @@ impl<R: BufRead> Lines<R> {
     }
 
     /// Parses the line that was read last.
-    fn parse<T: DeserializeOwned>(&self, wanted: &'static str) -> Result<T, TraceError> {
+    fn parse<T: DeserializeOwned>(&mut self, wanted: &'static str) -> Result<T, TraceError> {
         // Some editors put a byte order mark in front of the first line.
         let text = self.text.trim_start_matches('\u{feff}');
         let line = self.line;
-        // Other JSON, such as a summary, has several lines for one value.
-        let is_other_json = line == 1 && text.trim() == "{";
-        serde_json::from_str(text).map_err(|source| match source.is_eof() && !is_other_json {
-            true => TraceError::CutOff { line },
-            false => TraceError::Line {
+        serde_json::from_str(text).map_err(|source| {
+            // A value that goes on in the next line is other JSON, such as a summary.
+            let is_last = self.input.fill_buf().is_ok_and(<[u8]>::is_empty);
+            if source.is_eof() && is_last {
+                return TraceError::CutOff { line };
+            }
+            TraceError::Line {
                 line,
                 wanted,
                 source,
-            },
+            }
         })
     }
 }
@@ -325,6 +327,11 @@ mod tests {
             read(cut.as_bytes()),
             Err(TraceError::CutOff { line: 3 })
         ));
+        let spliced = read(format!("{cut}\n{text}").as_bytes()).unwrap_err();
+        assert_eq!(
+            spliced.to_string(),
+            "line 3 of the event log is not a record"
+        );
         assert!(matches!(read(&b""[..]), Err(TraceError::Empty)));
         let summary = read(&b"{\n  \"runs\": []\n}\n"[..]).unwrap_err();
         assert_eq!(
