@@ -484,23 +484,47 @@ fn a_running_replica_with_the_best_copy_replaces_a_master_that_has_restarted_emp
     );
 }
 
-#[test]
-fn the_files_of_a_dead_master_are_saved_and_its_frozen_replica_is_barred_before_that_continues() {
+/// The third master is dead, and its replica hangs. Returns each step with its commands.
+fn way_with_frozen_replica(config: Option<&'static str>) -> String {
     let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
     let mut nodes = Nodes::without_third(&list);
+    nodes.config = config;
     nodes.answers.entry(address(4)).or_default().hangs = true;
     nodes.looks = format!(
         "redrill-files {} at=1000 slot=10923 aof-time=900 aof-bytes=900 end\n",
         id(3)
     );
-    assert_in_order(
-        &nodes.advice(&list),
-        &[
-            "Copy the files of m3",
-            "no-failover yes to r3",
-            "kill -CONT",
-        ],
-    );
+    let way = nodes.examine(&list).way(&Scripts::default());
+    let steps = way.into_iter().flat_map(|found| found.next_steps);
+    let with_commands = steps.map(|step| step.sentence().in_drill() + &step.commands.concat());
+    with_commands.collect()
+}
+
+#[test]
+fn the_files_of_a_dead_master_are_saved_and_its_frozen_replica_is_barred_before_that_continues() {
+    let contact = address(4).replace(':', " -p ");
+    for (config, name) in [
+        (None, "CONFIG"),
+        (
+            Some("appendonly yes\nrename-command CONFIG s3cret"),
+            "YOUR_NAME_FOR_CONFIG",
+        ),
+    ] {
+        let bar = format!("redis-cli -h {contact} {name} SET cluster-replica-no-failover yes &");
+        let way = way_with_frozen_replica(config);
+        assert_in_order(
+            &way,
+            &["Copy the files of m3", "Keep r3 from", &bar, "kill -CONT"],
+        );
+        assert!(!way.contains("Without CONFIG"), "{way}");
+    }
+}
+
+#[test]
+fn a_frozen_replica_without_config_gets_no_command_but_the_way_to_keep_another_copy() {
+    let way = way_with_frozen_replica(Some("appendonly yes\nrename-command CONFIG \"\""));
+    assert_in_order(&way, &["--keep NODE", "Without CONFIG", "kill -CONT"]);
+    assert!(!way.contains("no-failover"), "{way}");
 }
 
 #[test]

@@ -6,8 +6,7 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
 use super::chosen::{self, Chosen};
-use super::guard;
-use crate::advice::change::act::NO_FAILOVER;
+use super::{frozen, guard};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::unowned_slots;
 use crate::diagnosis::phrases::some_of;
@@ -146,7 +145,7 @@ impl Open {
         let mut held = guard::hold(imported, &self.not_to_start);
         if self.missing(imported) == Some(Missing::Answers) {
             held.extend(guard::save(imported, &self.not_to_start));
-            held.extend(bar_of_silent(imported, &self.silent));
+            held.extend(frozen::bar(imported, &self.silent));
         }
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
@@ -190,36 +189,6 @@ impl Open {
             )),
         }
     }
-}
-
-/// A replica that continues wins its election within a second. The kernel takes a command meanwhile, and that comes first.
-fn bar_of_silent(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep> {
-    let is_replica = |node: &usize| {
-        imported
-            .nodes
-            .get(*node)
-            .is_some_and(|named| named.master.is_some())
-    };
-    let replicas = imported.names(silent.iter().copied().filter(is_replica));
-    if replicas.is_empty() {
-        return None;
-    }
-    let replicas = Sentence::nodes(replicas);
-    Some(NextStep::new(
-        if imported.known.config_command().is_none() {
-            sentence!(
-                "Send CONFIG SET {NO_FAILOVER} yes to {} while the process is silent, and let that client wait. Otherwise \
-             a replica takes over when it continues, whatever its data are. Set it back after the repair",
-                replicas
-            )
-        } else {
-            sentence!(
-                "If the table shows a newer copy than that of {}, ask again with --keep NODE instead of going on. Without \
-             CONFIG, a replica takes over when it continues, whatever its data are",
-                replicas
-            )
-        },
-    ))
 }
 
 /// A running replica tries the address of its master every second, so this cannot wait for the next answer.

@@ -4,6 +4,7 @@ pub(crate) mod as_it_is;
 mod chosen;
 mod cold_start;
 pub(crate) mod examined;
+mod frozen;
 mod guard;
 pub(crate) mod inquiry;
 mod moved;

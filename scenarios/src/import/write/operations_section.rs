@@ -8,6 +8,7 @@ use rustc_hash::FxHashSet;
 use toml::{Table, Value};
 
 use super::toml_text::comment;
+use crate::drill::operations::ConfigCommand;
 use crate::import::facts::imported::Imported;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::source::SourceKind;
@@ -24,12 +25,17 @@ impl RealCluster {
 
 pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
     let known = imported.known;
+    let config_command = match known.config_command() {
+        ConfigCommand::Available => None,
+        ConfigCommand::Renamed => Some("renamed"),
+        ConfigCommand::Disabled => Some("disabled"),
+    };
     let keys = [
         (
             "cli-options",
             (!known.cli_options.is_empty()).then(|| known.cli_options.clone().into()),
         ),
-        ("config-command", known.config_command().map(Value::from)),
+        ("config-command", config_command.map(Value::from)),
         (
             "runs-in",
             known.sign_of_containers().map(|_| "container".into()),
@@ -56,14 +62,13 @@ pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
 
 impl RealCluster {
     /// As in a drill. `None` if no source renames `CONFIG`.
-    pub(crate) fn config_command(&self) -> Option<&'static str> {
+    pub(crate) fn config_command(&self) -> ConfigCommand {
         let mut all = self.sources.iter().map(|source| &source.settings);
-        let settings = all.find(|settings| settings.renamed.contains("CONFIG"))?;
-        Some(if settings.disabled.contains("CONFIG") {
-            "disabled"
-        } else {
-            "renamed"
-        })
+        match all.find(|settings| settings.renamed.contains("CONFIG")) {
+            None => ConfigCommand::Available,
+            Some(settings) if settings.disabled.contains("CONFIG") => ConfigCommand::Disabled,
+            Some(_) => ConfigCommand::Renamed,
+        }
     }
 }
 

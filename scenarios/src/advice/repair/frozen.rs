@@ -1,0 +1,60 @@
+//! Keeps a frozen replica from taking over with older data when its process continues.
+//!
+//! It would win its election within a second. The kernel takes a command meanwhile, and that comes first.
+
+use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
+use redrill_reports::summary::command_line;
+
+use crate::advice::change::act::NO_FAILOVER;
+use crate::drill::operations::ConfigCommand;
+use crate::import::facts::imported::Imported;
+use crate::import::read::node_line;
+
+/// `None` if none of these nodes is a replica.
+pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep> {
+    let is_replica = |node: &usize| {
+        let named = imported.nodes.get(*node);
+        named.is_some_and(|named| named.master.is_some())
+    };
+    let replicas = Vec::from_iter(silent.iter().copied().filter(is_replica));
+    if replicas.is_empty() {
+        return None;
+    }
+    let names = Sentence::nodes(imported.names(replicas.iter().copied()));
+    let config = match imported.known.config_command() {
+        ConfigCommand::Available => "CONFIG",
+        ConfigCommand::Renamed => "YOUR_NAME_FOR_CONFIG",
+        ConfigCommand::Disabled => return Some(without_config(names)),
+    };
+    let commands = replicas.iter().map(|node| {
+        let client = client(imported, *node);
+        format!("{client} {config} SET {NO_FAILOVER} yes &")
+    });
+    Some(NextStep {
+        commands: commands.collect(),
+        cautions: vec![sentence!("Set {NO_FAILOVER} back after the repair.")],
+        ..NextStep::new(sentence!(
+            "Keep {} from taking over with older data. This command waits until the process continues",
+            names
+        ))
+    })
+}
+
+fn without_config(names: Sentence) -> NextStep {
+    NextStep::new(sentence!(
+        "If the table shows a newer copy than that of {}, ask again with --keep NODE instead of going on. Without \
+         CONFIG, a replica takes over when it continues, whatever its data are",
+        names
+    ))
+}
+
+/// The start of a command for the address at which the node was silent.
+fn client(imported: &Imported<'_>, node: usize) -> String {
+    let address = node_line::reachable(&imported.nodes[node].node);
+    let parts = address.as_deref().and_then(|it| it.rsplit_once(':'));
+    let (host, port) = parts.unwrap_or(("HOST", "PORT"));
+    let options = imported.known.cli_options.iter().map(String::as_str);
+    let contact = ["-h", host.trim_matches(['[', ']']), "-p", port];
+    let words = ["redis-cli"].into_iter().chain(options).chain(contact);
+    command_line(&Vec::from_iter(words.map(str::to_owned)))
+}
