@@ -11,7 +11,7 @@ mod state;
 
 use std::path::PathBuf;
 
-use redrill::reports::diagnostics::codes;
+use redrill::reports::diagnostics::{Diagnostic, codes};
 use redrill_tools::incident::IncidentError;
 
 use super::{Exit, Format};
@@ -97,22 +97,7 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
         Ok(found) => found,
         Err(IncidentError::NoServer) if !needs_logs => Found::new(""),
         Err(error @ IncidentError::NoServer) if !state.cluster.shows_state() => {
-            let has_list = warnings
-                .iter()
-                .any(|warning| warning.code == codes::INCOMPLETE_LIST);
-            let mut sentences = vec![if has_list {
-                "give redrill one whole list: redis-cli CLUSTER NODES > nodes.txt.".to_owned()
-            } else {
-                format!(
-                    "{error}. It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO."
-                )
-            }];
-            sentences.extend(
-                warnings
-                    .iter()
-                    .map(|warning| warning.paragraph().in_drill()),
-            );
-            return Err(Exit::InvalidDrill.because(sentences.join(" ")));
+            return Err(Exit::InvalidDrill.because(nothing_read(&error, &warnings)));
         }
         Err(error) => return Err(Exit::InvalidDrill.because(error)),
     };
@@ -128,4 +113,20 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
         found.otherwise = "The node gave no list, so the cluster may be down now";
     }
     Ok(result::show(arguments, found, untried))
+}
+
+/// The causes and the way out, each in a line of its own.
+fn nothing_read(error: &IncidentError, warnings: &[Diagnostic]) -> String {
+    let has_list = warnings
+        .iter()
+        .any(|warning| warning.code == codes::INCOMPLETE_LIST);
+    let mut lines = Vec::from_iter(warnings.iter().map(|it| it.paragraph().in_drill()));
+    if has_list {
+        lines.push("Give redrill one whole list: redis-cli CLUSTER NODES > nodes.txt".to_owned());
+    } else {
+        let forms =
+            "It also takes HOST:PORT, and the output of CLUSTER NODES, INFO or CLUSTER INFO.";
+        lines.insert(0, format!("{error}. {forms}"));
+    }
+    lines.join("\n")
 }
