@@ -145,7 +145,7 @@ pub struct PlacedNode {
     /// Counted from 1 in the order of the slots. `None`: it belongs to no shard.
     pub shard: Option<usize>,
     pub is_master: bool,
-    /// Its `state` in the drill, such as `down`.
+    /// Its `state` in the drill, such as `down`. Without one, `cut-off` if the drill says that.
     pub state: Option<String>,
 }
 

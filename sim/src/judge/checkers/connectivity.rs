@@ -41,7 +41,7 @@ pub struct ActiveFault {
     pub began_us: u64,
     /// The links that it cuts, as in [`FaultTargets::cut`].
     cut: Vec<(u16, u16)>,
-    /// If it [leaves the bus](Self::leaves_bus): who has lost the client port of whom through it.
+    /// Who can no longer reach whose client port because of this fault, if it [leaves the bus](Self::leaves_bus).
     client_cut: Vec<Pair>,
 }
 
