@@ -52,7 +52,7 @@ fn passes_with_later_engines(path: &Path) {
         false => **engine >= own,
     });
     // One seed for each engine, because most rules are the same in several of them.
-    let takes_all = std::env::var_os("LONG_TESTS").is_some();
+    let takes_all = redrill_testing::short_or_long(false, true);
     // The drills take different ones, so that each engine gets about two of them.
     let is_taken =
         |seed: u64| takes_all || seed == 0 || (seed + stem.len() as u64).is_multiple_of(16);

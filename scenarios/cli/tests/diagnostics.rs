@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use redrill::Drill;
 use redrill::reports::diagnostics::Diagnostic;
+use redrill_testing::sample;
 
 use crate::advice::{AOF, APART, ONE_EACH, Place, cluster};
-use crate::support::{one_line, sample};
+use crate::support::one_line;
 
 fn codes<'a>(all: impl IntoIterator<Item = &'a Diagnostic>) -> Vec<String> {
     all.into_iter()

@@ -1,8 +1,9 @@
 //! The rehearsal of pods, and its plan.
 
+use redrill_testing::sample;
 use serde_json::Value;
 
-use crate::support::{assert_passes_shellcheck, redrill, sample};
+use crate::support::{assert_passes_shellcheck, redrill};
 
 /// Three shards whose pods return before a replica can take over. Keys of the StatefulSet follow.
 const PODS: &str = "[config]

@@ -138,7 +138,7 @@ fn clients_find_nodes_by_host_name_at_their_present_address() {
 #[test]
 fn a_failed_master_that_others_forget_is_replaced_late_but_legally() {
     let forgetting = [r#"["m2", "m3", "r2", "r3"]"#, r#""m2""#, r#"["m3", "r2"]"#];
-    for nodes in &forgetting[..crate::support::short_or_long(1, 3)] {
+    for nodes in &forgetting[..redrill_testing::short_or_long(1, 3)] {
         for at in ["12s", "17s"] {
             let drill = format!(
                 "question = \"Is a forgotten master replaced?\"\nduration = \"130s\"\n\

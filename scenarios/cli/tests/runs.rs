@@ -427,7 +427,7 @@ fn a_manual_failover_takes_40_ms_on_the_loopback_interface() {
         let drill = redrill::Drill::parse(MANUAL).unwrap();
         let drill = drill.set(&format!("network.mss={mss}")).unwrap();
         let outcome = drill
-            .seeds(0..crate::support::short_or_long(8, 30))
+            .seeds(0..redrill_testing::short_or_long(8, 30))
             .run()
             .unwrap();
         outcome.summary.quantiles["write_gap_ms"].p50

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use crate::support::{redrill, short_or_long};
+use redrill_testing::short_or_long;
+
+use crate::support::redrill;
 
 const DRILL: &str = r#"
 duration = "6s"

@@ -2,6 +2,7 @@ use redrill_node::{Bug, Fact};
 use redrill_sim::failure::{EndlessLoop, Failure, Halt};
 use redrill_sim::trace::{Event, Record};
 use redrill_sim::{RunError, WorldKind};
+use redrill_testing::{sample, short_or_long};
 
 use super::*;
 use crate::drill;
@@ -9,7 +10,7 @@ use crate::drill;
 #[test]
 fn every_random_drill_is_valid() {
     let hunt = Hunt::new(Engine::ALL);
-    for seed in 0..std::env::var_os("LONG_TESTS").map_or(500, |_| 3000) {
+    for seed in 0..short_or_long(500, 3000) {
         let text = hunt.case(seed).text();
         if let Err(invalid) = drill::parse("drill.toml", "drill", &text, &[]) {
             unreachable!("seed {seed}: {invalid}\n{text}");
@@ -174,10 +175,7 @@ fn every_saved_drill_of_the_museum_breaks_with_its_bug_and_passes_without() {
         let case = case.map(|case| exhibit.with_bug(case, true));
         case.and_then(|case| exhibit.alarm(&case)).is_some()
     };
-    let nth = std::env::var_os("LONG_TESTS").map_or(3, |_| 1);
-    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(1, |it| it.parse().unwrap_or(1));
-    let sample = saved.iter().skip(seed % nth).step_by(nth);
-    let without = sample.filter(|exhibit| !has_effect(exhibit));
+    let without = sample(&saved, 3).filter(|exhibit| !has_effect(exhibit));
     let without: Vec<&str> = without.map(|exhibit| exhibit.bug.name()).collect();
     assert!(without.is_empty(), "no effect: {without:?}");
 }

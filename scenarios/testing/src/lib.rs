@@ -10,4 +10,4 @@ pub use dice::Dice;
 pub use generated::{Generated, parse_seeds};
 pub use open_failures::OpenFailures;
 pub use ports::{FREE_PORTS, free_port};
-pub use sample::sample;
+pub use sample::{sample, short_or_long};

@@ -558,7 +558,7 @@ fn compare_replies(sandbox: &mut Sandbox, server: ServerKind, engine: &str) {
         .map(|&(text, count)| (Family::parse(text.lines()), count));
     let general = (Family::parse(TEMPLATES.iter().copied()), COMMANDS);
     let nth = match server {
-        ServerKind::Other(_) => crate::short_or_long(3, 1),
+        ServerKind::Other(_) => redrill_testing::short_or_long(3, 1),
         ServerKind::Redis | ServerKind::Redrill => 1,
     };
     for (family, count) in std::iter::once(general).chain(families) {

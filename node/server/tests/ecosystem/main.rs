@@ -46,11 +46,6 @@ struct Test {
     run: fn(&mut Sandbox),
 }
 
-/// The size of a long comparison: `long` with `LONG_TESTS`, as in `.ci/long`.
-fn short_or_long<T>(short: T, long: T) -> T {
-    std::env::var_os("LONG_TESTS").map_or(short, |_| long)
-}
-
 fn main() -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads.get_or_insert(4);

@@ -186,7 +186,7 @@ fn slots_move_both_ways(sandbox: &mut Sandbox) {
     fill(sandbox);
     let written = read(sandbox, 7000);
     // The lowest slots move first, and the keys are in slot 3300.
-    let slots = crate::short_or_long(3301, 16_384);
+    let slots = redrill_testing::short_or_long(3301, 16_384);
     for (from, to) in [(7000, 7001), (7001, 7002)] {
         let moved = sandbox.shell(&format!(
             "redis-cli --cluster reshard 127.0.0.1:7000 --cluster-from $(redis-cli -p {from} cluster myid) \\

@@ -237,7 +237,7 @@ fn large(configurations: usize, has_second_axis: bool) -> Sweep {
 
 #[test]
 fn labels_are_readable_with_6_to_100_configurations() {
-    let takes_all = std::env::var_os("LONG_TESTS").is_some();
+    let takes_all = redrill_testing::short_or_long(false, true);
     for configurations in [6, 12, 24, 100] {
         let axes = [false, true].into_iter();
         for has_second_axis in axes.filter(|it| *it || configurations < 100 || takes_all) {
@@ -395,7 +395,7 @@ fn extreme_value() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(std::env::var_os("LONG_TESTS").map_or(16, |_| 48)))]
+    #![proptest_config(ProptestConfig::with_cases(redrill_testing::short_or_long(16, 48)))]
     #[test]
     fn every_sweep_can_be_drawn(
         first in prop::collection::vec(extreme_value(), 1..8),

@@ -226,7 +226,7 @@ fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
         .flatten()
         .filter(|it| it.contains("mine.toml") && !it.contains("--records"));
     assert_eq!(commands.clone().count(), 6);
-    for command in crate::support::sample(commands, 2) {
+    for command in redrill_testing::sample(commands, 2) {
         let mut words = Vec::from_iter(command.split(' ').skip(2));
         let is_sweep = words[0] == "sweep";
         words.extend((is_sweep || words[0] == "tune").then_some("--seeds=2"));

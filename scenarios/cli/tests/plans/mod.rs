@@ -157,7 +157,7 @@ fn applied_without_loss(folder: &Path, out: &str) -> serde_json::Value {
 
 #[test]
 fn a_plan_runs_from_its_files_and_loses_no_key() {
-    let seeds = &[0, 1, 2][..crate::support::short_or_long(1, 3)];
+    let seeds = &[0, 1, 2][..redrill_testing::short_or_long(1, 3)];
     for_each_cluster(
         ["plans", "--test main a_plan_runs_from"],
         seeds,

@@ -102,7 +102,10 @@ fn the_drill_of_each_finding_gets_its_own_name_and_no_other() {
     needs!(RedisServer);
     let servers = installed_servers();
     let mut wrong = Vec::new();
-    for &finding in FINDINGS.iter().step_by(crate::support::short_or_long(3, 1)) {
+    for &finding in FINDINGS
+        .iter()
+        .step_by(redrill_testing::short_or_long(3, 1))
+    {
         let name = finding.drill.name;
         let Some(server) = servers.iter().rfind(|server| listed(finding, server) > 0.3) else {
             lacks(&format!("no server that is installed has {name}"));
@@ -128,7 +131,7 @@ fn the_drill_of_each_finding_gets_its_own_name_and_no_other() {
 fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
     needs!(RedisServer);
     let servers = installed_servers();
-    let nth = crate::support::short_or_long(5, 1);
+    let nth = redrill_testing::short_or_long(5, 1);
     for &finding in FINDINGS.iter().step_by(nth) {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);

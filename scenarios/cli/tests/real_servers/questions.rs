@@ -4,7 +4,6 @@ use std::process::Command;
 
 use super::{Drill, KILL, other_server};
 use crate::support::installed::needs;
-use crate::support::short_or_long;
 
 /// The time of a line of the event log in µs, and the rest of it.
 fn split(line: &str) -> (u64, String) {
@@ -39,7 +38,7 @@ fn assert_same_log(server: &str, rest: &str, seed: u64) {
 fn asking_after_each_turn_gives_the_same_event_log() {
     needs!(RedisServer);
     assert_same_log("redis-server", KILL, 1);
-    for version in short_or_long(&[][..], &["v=6.2", "v=8.8", "v=9.1"]) {
+    for version in redrill_testing::short_or_long(&[][..], &["v=6.2", "v=8.8", "v=9.1"]) {
         other_server(version).inspect(|it| assert_same_log(it, KILL, 1));
     }
 }

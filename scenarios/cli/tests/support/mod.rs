@@ -51,18 +51,6 @@ pub(crate) fn redrill_with_scripts(folder: &Path, arguments: &[&str]) -> Done {
     done
 }
 
-/// The size of a long comparison: `long` with `LONG_TESTS`, as in `.ci/long`.
-pub(crate) fn short_or_long<T>(short: T, long: T) -> T {
-    std::env::var_os("LONG_TESTS").map_or(short, |_| long)
-}
-
-/// Each `nth` of many slow cases, or all of them in `.ci/long`. `PROPTEST_RNG_SEED` chooses the sample.
-pub(crate) fn sample<T>(all: impl IntoIterator<Item = T>, nth: usize) -> impl Iterator<Item = T> {
-    let nth = short_or_long(nth, 1);
-    let seed = std::env::var("PROPTEST_RNG_SEED").map_or(1, |it| it.parse().unwrap_or(1));
-    all.into_iter().skip(seed % nth).step_by(nth)
-}
-
 #[track_caller]
 pub(crate) fn assert_passes_shellcheck(script: &str) {
     installed::needs!(Shellcheck);
