@@ -98,7 +98,7 @@ fn a_cut_reply_of_cluster_shards_is_named_and_gets_no_repair() {
     let done = redrill(folder.path(), &["incident", "cut.txt"]);
     assert_eq!((done.code, done.out.as_str()), (3, ""), "{}", done.err);
     assert!(
-        one_line(&done.err).contains("in cut.txt is too damaged"),
+        one_line(&done.err).contains("in cut.txt is too damaged to read. Give redrill one"),
         "{}",
         done.err
     );
@@ -110,7 +110,7 @@ fn the_log_of_a_program_that_speaks_of_slots_and_nodes_is_no_damaged_list() {
         "refreshing slots from 6 nodes\npod redis-0 has role master\nrequest id 4711 timed out\n";
     let out = incident(
         &tempfile::tempdir().unwrap(),
-        &format!("role:master\n{log}"),
+        &format!("role:master\n{log}node {} is slow\n", "1".repeat(40)),
         &[],
     );
     assert!(!out.contains("too damaged"), "{out}");

@@ -317,22 +317,47 @@ fn a_line_that_is_cut_at_any_place_is_named() {
 }
 
 #[test]
-fn a_list_of_shards_that_ends_within_a_node_is_refused_and_one_with_text_after_it_is_not() {
+fn a_list_of_shards_that_ends_before_the_health_of_the_first_node_of_a_shard_is_refused() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(Format::Shards, dice);
-        reads_as(
-            &format!("{text}Why do the slots 5461 to 10922 not move?"),
-            cluster,
-        );
-        let key = dice.pick(&["\nip\n", "\nhealth\n"]);
-        let text = &text[..text.rfind(key).unwrap()];
-        let error = RealCluster::parse(text, "").expect_err(text);
-        assert!(error.to_string().contains("the list is cut"), "{error}");
+        let shard = text.rfind("\nslots\n").unwrap() + "\nslots\n".len();
+        let health = shard + text[shard..].find("\nhealth\n").unwrap();
+        let ends = text[shard..=health].match_indices('\n');
+        for (end, _) in ends {
+            assert_is_cut(&text[..shard + end]);
+        }
     });
 }
 
 #[test]
-fn a_check_that_lacks_a_replica_of_its_first_lines_is_refused() {
+fn a_list_of_shards_that_ends_after_the_port_of_a_node_and_before_its_health_is_refused() {
+    for_drawn_clusters(|cluster, dice| {
+        let text = cluster.print(Format::Shards, dice);
+        let key = dice.pick(&["\nip\n", "\nhealth\n"]);
+        assert_is_cut(&text[..text.rfind(key).unwrap()]);
+    });
+}
+
+#[track_caller]
+fn assert_is_cut(text: &str) {
+    let error = RealCluster::parse(text, "").expect_err(text);
+    assert!(error.to_string().contains("the list is cut"), "{error}");
+}
+
+#[test]
+fn a_question_after_a_list_of_shards_is_no_cut() {
+    for_drawn_clusters(|cluster, dice| {
+        let question = dice.pick(&[
+            "Why do the slots 5461 to 10922 not move?",
+            "Why is the pod id changed after a restart?",
+            "Why does request id 4711 fail?",
+        ]);
+        reads_as(&(cluster.print(Format::Shards, dice) + question), cluster);
+    });
+}
+
+#[test]
+fn a_check_that_lacks_a_master_or_a_replica_of_its_first_lines_is_refused() {
     let cluster = Cluster::draw(&mut Dice::new(0));
     let master = &cluster.0[0];
     let parts = Vec::from_iter((0..cluster.0.len()).map(|index| cluster.checked(index)));
@@ -354,6 +379,8 @@ fn a_check_that_lacks_a_replica_of_its_first_lines_is_refused() {
         .count();
     let error = RealCluster::parse(&text(&parts[..masters]), "").unwrap_err();
     assert!(error.to_string().contains("0 of the 1 replicas"), "{error}");
+    let error = RealCluster::parse(&text(&parts[1..masters]), "").unwrap_err();
+    assert!(error.to_string().contains("lacks this master"), "{error}");
 }
 
 #[test]

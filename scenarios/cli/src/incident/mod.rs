@@ -120,7 +120,10 @@ fn nothing_read(error: &IncidentError, warnings: &[Diagnostic]) -> String {
     let has_list = warnings
         .iter()
         .any(|warning| warning.code == codes::INCOMPLETE_LIST);
-    let mut lines = Vec::from_iter(warnings.iter().map(|it| it.paragraph().in_drill()));
+    let causes = warnings
+        .iter()
+        .map(|warning| warning.paragraph().in_drill());
+    let mut lines: Vec<String> = causes.collect();
     if has_list {
         lines.push("Give redrill one whole list: redis-cli CLUSTER NODES > nodes.txt".to_owned());
     } else {

@@ -71,9 +71,11 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
         return Err(error);
     }
     check_complete(unfinished)?;
-    if !plain.contains("agree about") {
+    if !nodes.is_empty() && !plain.contains("agree about") {
         let counts = replica_counts(&nodes);
-        lines(&plain).try_for_each(|line| check_replicas(&line, &counts))?;
+        let owned: usize = nodes.iter().map(|node| node.slots.iter().count()).sum();
+        let lacks_slots = owned < SLOT_COUNT;
+        lines(&plain).try_for_each(|line| check_replicas(&line, &counts, lacks_slots))?;
     }
     Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
 }
@@ -108,14 +110,16 @@ fn check_complete(unfinished: Option<Word<'_>>) -> Result<(), NodesConfError> {
     }
 }
 
-/// By the id of each master.
-fn replica_counts(nodes: &[SavedNode]) -> BTreeMap<String, usize> {
-    let masters = nodes.iter().filter(|node| node.replica_of.is_none());
-    let mut counts = BTreeMap::from_iter(masters.map(|node| (node.id.to_string(), 0)));
+/// By the id of each node. A replica has `None`.
+type ReplicaCounts = BTreeMap<String, Option<usize>>;
+
+fn replica_counts(nodes: &[SavedNode]) -> ReplicaCounts {
+    let none_yet = |node: &SavedNode| (node.id.to_string(), node.replica_of.is_none().then_some(0));
+    let mut counts: ReplicaCounts = nodes.iter().map(none_yet).collect();
     for master in nodes.iter().filter_map(|node| node.replica_of) {
-        counts
-            .entry(master.to_string())
-            .and_modify(|count| *count += 1);
+        if let Some(Some(count)) = counts.get_mut(&master.to_string()) {
+            *count += 1;
+        }
     }
     counts
 }
@@ -123,7 +127,8 @@ fn replica_counts(nodes: &[SavedNode]) -> BTreeMap<String, usize> {
 /// For an output without its end. Its first lines count the replicas: `10.0.0.1:6379 (9d4f863d...) -> ... | 1 slaves.`
 fn check_replicas(
     line: &[Word<'_>],
-    counts: &BTreeMap<String, usize>,
+    counts: &ReplicaCounts,
+    lacks_slots: bool,
 ) -> Result<(), NodesConfError> {
     let [.., count, unit] = line else {
         return Ok(());
@@ -136,16 +141,17 @@ fn check_replicas(
     else {
         return Ok(());
     };
-    // The count may be from before a failover, so the node may be no master.
-    let master = counts.range(prefix.to_owned()..).next();
-    let too_few = master.filter(|(id, listed)| id.starts_with(prefix) && **listed < announced);
-    let Some((_, listed)) = too_few else {
-        return Ok(());
+    let node = counts.range(prefix.to_owned()..).next();
+    let problem = match node.filter(|(id, _)| id.starts_with(prefix)) {
+        None if lacks_slots => "it lacks this master".to_owned(),
+        Some((_, Some(listed))) if *listed < announced => {
+            format!("it has {listed} of the {announced} replicas of this master")
+        }
+        // The count may be from before a failover.
+        None | Some(_) => return Ok(()),
     };
     Err(NodesConfError {
-        problem: format!(
-            "the list below is cut: it has {listed} of the {announced} replicas of this master"
-        ),
+        problem: format!("the list below is cut: {problem}"),
         ..count.wrong("node", "")
     })
 }

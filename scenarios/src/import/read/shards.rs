@@ -60,7 +60,7 @@ fn read(text: &str) -> Option<Reader> {
     let mut reader = Reader::default();
     for (index, word) in words.iter().enumerate() {
         match is_key(word) {
-            true => reader.key(word, words.get(index + 1).filter(|next| !is_key(next))),
+            true => reader.key(&words[..index], word, &words[index + 1..]),
             false => reader.slot(word),
         }
     }
@@ -70,6 +70,14 @@ fn read(text: &str) -> Option<Reader> {
 
 fn is_key(word: &str) -> bool {
     KEYS.contains(&word)
+}
+
+/// The first slot, if these words after `slots` are those of a reply: numbers up to its nodes, or up to a cut.
+fn first_slot(words: &[String]) -> Option<&String> {
+    let is_number = |word: &String| word.parse::<u16>().is_ok();
+    let next = words.iter().find(|word| !is_number(word));
+    let is_reply = next.is_none_or(|word| word == "nodes");
+    words.first().filter(|word| is_reply && is_number(word))
 }
 
 /// The keys and values of `redis-cli --json`.
@@ -121,7 +129,9 @@ struct Reader {
     shard: usize,
     reads_slots: bool,
     slots: Vec<u16>,
-    /// The id of the first node that is not complete.
+    /// That of the current shard, as it is written.
+    first_slot: Option<String>,
+    /// The first word of the first node or shard that is not complete.
     damaged: Option<String>,
     /// The last node whose `health` was read. That comes after its role.
     last_whole: Option<NodeId>,
@@ -129,19 +139,25 @@ struct Reader {
 }
 
 impl Reader {
-    fn key(&mut self, key: &str, value: Option<&String>) {
+    fn key(&mut self, before: &[String], key: &str, after: &[String]) {
         let is_slots = key == "slots";
         if is_slots {
             self.end_shard();
+            self.first_slot = first_slot(after).cloned();
         }
         self.reads_slots = is_slots;
-        let Some(value) = value else {
+        let Some(value) = after.first().filter(|next| !is_key(next)) else {
             return;
         };
         if key == "id" {
+            // In a reply, it follows a key or the value of one.
+            let is_in_reply = before.iter().rev().take(2).any(|word| is_key(word));
             match NodeId::from_hex(value.as_bytes()) {
                 Ok(id) => self.nodes.push(node(id)),
-                Err(_) if value.starts_with(|letter: char| letter.is_ascii_hexdigit()) => {
+                Err(_)
+                    if is_in_reply
+                        && value.starts_with(|letter: char| letter.is_ascii_hexdigit()) =>
+                {
                     self.damaged.get_or_insert_with(|| value.clone());
                 }
                 Err(_) => {}
@@ -213,6 +229,10 @@ impl Reader {
             self.damaged.get_or_insert_with(|| cut.id.to_string());
         }
         read.retain(|node| !node.flags.is_empty());
+        let first_slot = self.first_slot.take();
+        if read.is_empty() && self.last_whole.is_some() {
+            self.damaged = self.damaged.take().or(first_slot);
+        }
         self.nodes.append(&mut read);
         let epoch = self.nodes.len() as u64;
         let shard = &mut self.nodes[self.shard..];
