@@ -195,7 +195,13 @@ fn a_misspelled_directive_is_a_warning_and_one_of_a_module_is_not() {
         &warnings("cluster-node-timout 3000"),
         "If it means cluster-node-timeout",
     );
-    assert!(!warnings("search-timeout 3000").contains("If it means"));
+    says(
+        &warnings("repl-rdb-chanel no"),
+        "If it means repl-rdb-channel",
+    );
+    for other in ["search-timeout 3000", "lazyfree-lazy-user-set yes"] {
+        assert!(!warnings(other).contains("If it means"), "{other}");
+    }
 }
 
 #[test]

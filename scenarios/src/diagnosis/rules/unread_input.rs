@@ -18,7 +18,7 @@ use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::gaps::{Cause, Gap, PLAIN_COMMAND};
 use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
-use crate::import::read::settings::is_default;
+use crate::import::read::settings::{is_default, settings};
 
 impl LeftOut {
     #[must_use]
@@ -130,12 +130,13 @@ pub(crate) fn of_settings(chosen: &ChosenSettings<'_>) -> Vec<Diagnostic> {
         .collect()
 }
 
-/// Other unknown directives are probably those of a newer server, or of a module.
+/// Other unknown directives are probably those of a newer server, or of a module. [`Config::suggest`] would take many of
+/// these for typos, and knows only one engine.
 fn of_typo(name: &str) -> Option<String> {
     if Config::directive(name).is_some() {
         return None;
     }
-    let meant = Config::default().suggest(name)?;
+    let meant = settings().find(|known| strsim::damerau_levenshtein(name, known) <= 2)?;
     Some(format!(
         "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
          not start with an unknown directive."
