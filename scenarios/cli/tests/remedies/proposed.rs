@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill::import::{NodeAnswers, RealCluster, RunningNodes};
+use redrill::import::{Login, NodeAnswers, RealCluster, RunningNodes};
 use redrill::internal::{Examined, Material, Scripts};
 use redrill::reports::diagnostics::{Diagnostic, codes};
 
@@ -46,6 +46,7 @@ struct Nodes {
     looks: String,
     /// Their `redis.conf`.
     config: Option<&'static str>,
+    login: Option<Login>,
 }
 
 impl RunningNodes for Nodes {
@@ -121,6 +122,9 @@ impl Nodes {
         let cluster = RealCluster::parse(&own(1, list), "nodes").unwrap();
         let cluster = cluster.with_given(&given, &mut self);
         let mut cluster = cluster.with_running(&address(1), &mut self);
+        if let Some(login) = self.login {
+            cluster = cluster.with_login(login);
+        }
         if let Some(config) = self.config {
             cluster = cluster.with_config(config, "redis.conf").unwrap();
         }
@@ -484,11 +488,12 @@ fn a_running_replica_with_the_best_copy_replaces_a_master_that_has_restarted_emp
     );
 }
 
-/// The third master is dead, and its replica hangs. Returns each step with its commands.
-fn way_with_frozen_replica(config: Option<&'static str>) -> String {
+/// The third master is dead, and its replica hangs. Returns each step with its cautions and commands.
+fn way_with_frozen_replica(config: Option<&'static str>, login: Option<Login>) -> String {
     let list = masters("master,fail") + &line(4, "slave,fail", Some(3), "");
     let mut nodes = Nodes::without_third(&list);
     nodes.config = config;
+    nodes.login = login;
     nodes.answers.entry(address(4)).or_default().hangs = true;
     nodes.looks = format!(
         "redrill-files {} at=1000 slot=10923 aof-time=900 aof-bytes=900 end\n",
@@ -496,8 +501,11 @@ fn way_with_frozen_replica(config: Option<&'static str>) -> String {
     );
     let way = nodes.examine(&list).way(&Scripts::default());
     let steps = way.into_iter().flat_map(|found| found.next_steps);
-    let with_commands = steps.map(|step| step.sentence().in_drill() + &step.commands.concat());
-    with_commands.collect()
+    let lines = steps.flat_map(|step| {
+        let sentences = [step.sentence()].into_iter().chain(step.cautions);
+        sentences.map(|line| line.in_drill()).chain(step.commands)
+    });
+    lines.collect()
 }
 
 #[test]
@@ -507,22 +515,29 @@ fn the_files_of_a_dead_master_are_saved_and_its_frozen_replica_is_barred_before_
         (None, "CONFIG"),
         (
             Some("appendonly yes\nrename-command CONFIG s3cret"),
-            "YOUR_NAME_FOR_CONFIG",
+            "\"${CONFIG_COMMAND:?}\"",
         ),
     ] {
         let bar = format!("redis-cli -h {contact} {name} SET cluster-replica-no-failover yes &");
-        let way = way_with_frozen_replica(config);
+        let way = way_with_frozen_replica(config, None);
         assert_in_order(
             &way,
-            &["Copy the files of m3", "Keep r3 from", &bar, "kill -CONT"],
+            &["Copy the files of m3", "Bar r3 from", &bar, "kill -CONT"],
         );
         assert!(!way.contains("Without CONFIG"), "{way}");
+        assert_eq!(way.contains("export"), config.is_some(), "{way}");
     }
 }
 
 #[test]
+fn the_command_that_bars_a_frozen_replica_asks_for_the_password_that_redrill_has_needed() {
+    let way = way_with_frozen_replica(None, Some(Login::DefaultUser));
+    assert_in_order(&way, &["export REDISCLI_AUTH", "no-failover yes &"]);
+}
+
+#[test]
 fn a_frozen_replica_without_config_gets_no_command_but_the_way_to_keep_another_copy() {
-    let way = way_with_frozen_replica(Some("appendonly yes\nrename-command CONFIG \"\""));
+    let way = way_with_frozen_replica(Some("appendonly yes\nrename-command CONFIG \"\""), None);
     assert_in_order(&way, &["--keep NODE", "Without CONFIG", "kill -CONT"]);
     assert!(!way.contains("no-failover"), "{way}");
 }

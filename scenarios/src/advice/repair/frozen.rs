@@ -6,6 +6,7 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
 use crate::advice::change::act::NO_FAILOVER;
+use crate::advice::script::shell::{Variable, required};
 use crate::drill::operations::ConfigCommand;
 use crate::import::facts::imported::Imported;
 use crate::import::read::node_line;
@@ -16,25 +17,38 @@ pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep>
         let named = imported.nodes.get(*node);
         named.is_some_and(|named| named.master.is_some())
     };
-    let replicas = Vec::from_iter(silent.iter().copied().filter(is_replica));
+    let replicas: Vec<usize> = silent.iter().copied().filter(is_replica).collect();
     if replicas.is_empty() {
         return None;
     }
     let names = Sentence::nodes(imported.names(replicas.iter().copied()));
+    let mut needed = Vec::new();
     let config = match imported.known.config_command() {
-        ConfigCommand::Available => "CONFIG",
-        ConfigCommand::Renamed => "YOUR_NAME_FOR_CONFIG",
+        ConfigCommand::Available => "CONFIG".to_owned(),
+        ConfigCommand::Renamed => {
+            let Variable { name, meaning } = Variable::config_command();
+            needed.push(sentence!("{name} to {}", meaning));
+            required(&name)
+        }
         ConfigCommand::Disabled => return Some(without_config(names)),
     };
+    if imported.known.has_needed_password() {
+        needed.push("REDISCLI_AUTH to the password".into());
+    }
+    let first = (!needed.is_empty()).then(|| {
+        let needed = Sentence::list(needed);
+        sentence!("First set and export {}.", needed)
+    });
+    let last = sentence!("Set {NO_FAILOVER} back after the repair.");
     let commands = replicas.iter().map(|node| {
         let client = client(imported, *node);
         format!("{client} {config} SET {NO_FAILOVER} yes &")
     });
     Some(NextStep {
         commands: commands.collect(),
-        cautions: vec![sentence!("Set {NO_FAILOVER} back after the repair.")],
+        cautions: first.into_iter().chain([last]).collect(),
         ..NextStep::new(sentence!(
-            "Keep {} from taking over with older data. This command waits until the process continues",
+            "Bar {} from taking over with older data. This command waits until the process continues",
             names
         ))
     })
@@ -51,10 +65,12 @@ fn without_config(names: Sentence) -> NextStep {
 /// The start of a command for the address at which the node was silent.
 fn client(imported: &Imported<'_>, node: usize) -> String {
     let address = node_line::reachable(&imported.nodes[node].node);
-    let parts = address.as_deref().and_then(|it| it.rsplit_once(':'));
+    let parts = address
+        .as_deref()
+        .and_then(|address| address.rsplit_once(':'));
     let (host, port) = parts.unwrap_or(("HOST", "PORT"));
     let options = imported.known.cli_options.iter().map(String::as_str);
     let contact = ["-h", host.trim_matches(['[', ']']), "-p", port];
     let words = ["redis-cli"].into_iter().chain(options).chain(contact);
-    command_line(&Vec::from_iter(words.map(str::to_owned)))
+    command_line(&words.map(str::to_owned).collect::<Vec<_>>())
 }

@@ -61,7 +61,6 @@ pub(crate) fn write(imported: &Imported<'_>, is_down: bool, text: &mut String) {
 }
 
 impl RealCluster {
-    /// As in a drill. `None` if no source renames `CONFIG`.
     pub(crate) fn config_command(&self) -> ConfigCommand {
         let mut all = self.sources.iter().map(|source| &source.settings);
         match all.find(|settings| settings.renamed.contains("CONFIG")) {

@@ -74,7 +74,7 @@ fn variable(what: &str, node: &str) -> String {
 }
 
 /// A shell does not run a command with it, unless it is set.
-fn required(variable: &str) -> String {
+pub(crate) fn required(variable: &str) -> String {
     format!("\"${{{variable}:?}}\"")
 }
 

@@ -38,6 +38,10 @@ impl RealCluster {
         self
     }
 
+    pub(crate) const fn has_needed_password(&self) -> bool {
+        self.inputs.login.is_some()
+    }
+
     /// The values of `replica-login` other than "works" that the input leaves possible.
     pub(crate) fn possible_login_failures(&self) -> Vec<&'static str> {
         let has_other_users = self.gap_in_logins().is_some();
