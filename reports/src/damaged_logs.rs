@@ -103,10 +103,15 @@ fn draw(trace: &Trace) {
 }
 
 #[test]
-fn a_log_that_ends_at_the_greatest_time_can_be_drawn() {
-    let mut trace = facts(kill_master());
-    trace.records.last_mut().unwrap().at_us = u64::MAX;
-    draw(&trace);
+fn a_log_with_the_greatest_time_in_any_record_can_be_drawn() {
+    for whole in [facts(kill_master()), facts(partition_and_stall())] {
+        let last = whole.records.len() - 1;
+        for index in redrill_testing::sample(0..last, 5).chain([last]) {
+            let mut trace = whole.clone();
+            trace.records[index].at_us = u64::MAX;
+            draw(&trace);
+        }
+    }
 }
 
 proptest! {

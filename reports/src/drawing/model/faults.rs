@@ -153,7 +153,7 @@ fn notable(trace: &Trace, bands: &[FaultBand]) -> BTreeSet<FaultSource> {
 fn all(trace: &Trace, run: Span) -> Vec<FaultBand> {
     let mut bands: Vec<FaultBand> = Vec::new();
     let mut open: LiteMap<FaultSource, Vec<usize>> = LiteMap::new();
-    for record in &trace.records {
+    for (_, record) in trace.ordered_records() {
         match record.event.fault() {
             Some(FaultEvent::Began {
                 source,

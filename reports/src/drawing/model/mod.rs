@@ -312,7 +312,7 @@ fn by_zone(header: &Header, nodes: Vec<NodeTimeline>) -> Vec<Zone> {
 
 fn phases(trace: &Trace, run: Span) -> Vec<(Phase, Span)> {
     let mut phases: Vec<(Phase, Span)> = Vec::new();
-    for record in &trace.records {
+    for (_, record) in trace.ordered_records() {
         let Event::Phase { phase } = record.event else {
             continue;
         };

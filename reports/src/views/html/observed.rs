@@ -48,7 +48,7 @@ impl Observed {
         let second = |at_us: u64| (at_us.saturating_sub(began_us) / SECOND_US) as usize;
         let mut seconds = vec![Second::default(); second(model.run.to_us) + 1];
         let mut refusals = Refusals::of(run.trace);
-        for record in &run.trace.records {
+        for (_, record) in run.trace.ordered_records() {
             if let Event::Operation(operation) = &record.event {
                 let counts = &mut seconds[second(record.at_us)];
                 counts.ok += u64::from(operation.outcome == Outcome::Ok);

@@ -50,7 +50,7 @@ impl Flows {
             .collect();
         let mut changes = Vec::new();
         let mut latest: LiteMap<(ClientNumber, usize), Latest> = LiteMap::new();
-        for record in &history.trace.records {
+        for (_, record) in history.trace.ordered_records() {
             let Event::Operation(
                 write @ Operation {
                     write: Some(_),

@@ -39,7 +39,7 @@ impl Marks {
             .zip(&row_of)
             .map(|(node, row)| (0, node, *row))
             .collect();
-        for (index, record) in run.trace.records.iter().enumerate() {
+        for (index, record) in run.trace.ordered_records() {
             notes.now_us = record.at_us;
             if record.event.data().is_none() {
                 model.apply(record);

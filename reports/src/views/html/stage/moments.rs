@@ -63,7 +63,8 @@ impl Moments {
         let mut model = ClusterModel::new(header);
         let mut collector = None;
         let about_cluster = |record: &&Record| record.event.data().is_none();
-        for record in trace.records.iter().filter(about_cluster) {
+        let records = trace.ordered_records().map(|(_, record)| record);
+        for record in records.filter(about_cluster) {
             model.apply(record);
             if record.event.begins(Phase::Disturb) {
                 collector = Some(Collector::new(&model, record.at_us));
