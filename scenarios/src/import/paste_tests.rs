@@ -345,12 +345,16 @@ fn assert_is_cut(text: &str) {
 }
 
 #[test]
-fn a_question_after_a_list_of_shards_is_no_cut() {
+fn a_question_after_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
         let question = dice.pick(&[
             "Why do the slots 5461 to 10922 not move?",
             "Why is the pod id changed after a restart?",
             "Why does request id 4711 fail?",
+            "Our app connects to port 7001 and gets errors.",
+            "The ip of the pod has changed.",
+            "Its health fails since noon.",
+            "Should it have the role master again?",
         ]);
         reads_as(&(cluster.print(Format::Shards, dice) + question), cluster);
     });

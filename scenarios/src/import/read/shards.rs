@@ -128,6 +128,8 @@ struct Reader {
     /// The first node of the current shard.
     shard: usize,
     reads_slots: bool,
+    /// From the id of a node to its `health`. Elsewhere, a word such as `port` belongs to the text around the reply.
+    reads_node: bool,
     slots: Vec<u16>,
     /// That of the current shard, as it is written.
     first_slot: Option<String>,
@@ -153,7 +155,10 @@ impl Reader {
             // In a reply, it follows a key or the value of one.
             let is_in_reply = before.iter().rev().take(2).any(|word| is_key(word));
             match NodeId::from_hex(value.as_bytes()) {
-                Ok(id) => self.nodes.push(node(id)),
+                Ok(id) => {
+                    self.nodes.push(node(id));
+                    self.reads_node = true;
+                }
                 Err(_)
                     if is_in_reply
                         && value.starts_with(|letter: char| letter.is_ascii_hexdigit()) =>
@@ -168,6 +173,10 @@ impl Reader {
             return;
         };
         match key {
+            "availability-zone" if !value.is_empty() => {
+                self.zones.insert(node.id, value.clone());
+            }
+            _ if !self.reads_node => {}
             "port" | "tls-port" => {
                 node.address.port = value.parse().unwrap_or_default();
                 node.address.bus_port = node.address.port.saturating_add(Address::BUS_PORT_OFFSET);
@@ -186,9 +195,7 @@ impl Reader {
             "health" => {
                 node.flags.set(NodeFlags::FAIL, value.starts_with("fail"));
                 self.last_whole = Some(node.id);
-            }
-            "availability-zone" if !value.is_empty() => {
-                self.zones.insert(node.id, value.clone());
+                self.reads_node = false;
             }
             _ => {}
         }
