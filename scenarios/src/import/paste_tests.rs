@@ -356,7 +356,11 @@ fn a_question_after_a_list_of_shards_changes_nothing() {
             "Its health fails since noon.",
             "Should it have the role master again?",
         ]);
-        reads_as(&(cluster.print(Format::Shards, dice) + question), cluster);
+        let reply = cluster.print(Format::Shards, dice);
+        let id_of_shard = format!("id\n{}\n", "f".repeat(40));
+        for end in ["", &id_of_shard] {
+            reads_as(&format!("{reply}{end}{question}"), cluster);
+        }
     });
 }
 

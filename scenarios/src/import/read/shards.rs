@@ -157,7 +157,8 @@ impl Reader {
             match NodeId::from_hex(value.as_bytes()) {
                 Ok(id) => {
                     self.nodes.push(node(id));
-                    self.reads_node = true;
+                    // The id of a shard can be the last word of the reply.
+                    self.reads_node = after.get(1).is_some_and(|next| is_key(next));
                 }
                 Err(_)
                     if is_in_reply
