@@ -21,7 +21,9 @@ mod slots;
 mod status;
 mod time;
 
+use redrill_node::SlotRange;
 use redrill_sim::checkers::{ClusterModel, Findings};
+use redrill_sim::dead_ends::unwritable;
 use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 
@@ -51,6 +53,8 @@ pub(crate) struct History<'t> {
     pub(crate) slots: Slots,
     pub(crate) elections: Elections,
     pub(crate) clients: Clients,
+    /// The slots that take no writes after the time to recover; `None` if the log lacks the real state.
+    pub(crate) unserved: Option<Vec<SlotRange>>,
     /// By the first master of the shard.
     failing_writes: Vec<(NodeNumber, Span)>,
     /// In chronological order.
@@ -74,6 +78,7 @@ impl<'t> History<'t> {
             slots: Slots::new(&trace.header),
             elections: Elections::default(),
             clients: Clients::new(&trace.header),
+            unserved: None,
             failing_writes: Vec::new(),
             failovers: Vec::new(),
             outages: Vec::new(),
@@ -101,6 +106,7 @@ impl<'t> History<'t> {
 
     fn read_log(&mut self) {
         let mut refusals = Refusals::of(self.trace);
+        let mut last_state = None;
         for (index, record) in self.trace.ordered_records() {
             let code = if let Event::Operation(operation) = &record.event {
                 refusals.take(operation)
@@ -114,6 +120,9 @@ impl<'t> History<'t> {
             if record.event.data().is_some() {
                 continue;
             }
+            if let Event::State(state) = &record.event {
+                last_state = Some(state);
+            }
             if record.at_us > self.model.now_us() {
                 self.end_instant();
             }
@@ -123,6 +132,7 @@ impl<'t> History<'t> {
             self.model.apply(record);
         }
         self.end_instant();
+        self.unserved = last_state.map(|state| unwritable(state, &self.trace.header.nodes));
     }
 
     /// One change takes several records of the same time. Only the state after the last one counts.

@@ -32,6 +32,8 @@ pub(crate) struct Outage {
     /// The failovers that answered it before the drill ended, as indexes of [`History::failovers`].
     pub(crate) failovers: Vec<usize>,
     pub(crate) is_notable: bool,
+    /// Whether it outlasts the drill, and its slots are not served after the time to recover. A moment of service changes nothing.
+    pub(crate) is_permanent: bool,
 }
 
 /// The intervals of an outage that have the same cause.
@@ -121,6 +123,11 @@ impl History<'_> {
         for outage in &mut outages {
             self.link_failovers(outage);
             outage.is_notable = self.is_notable(outage);
+            let stays = match &self.unserved {
+                Some(slots) => outage.has_any_of(slots),
+                None => outage.next.is_none(),
+            };
+            outage.is_permanent = outage.length.is_lower_bound && stays;
         }
         outages
     }
@@ -172,6 +179,7 @@ impl History<'_> {
             absence: absence.cloned(),
             failovers: Vec::new(),
             is_notable: false,
+            is_permanent: false,
         }
     }
 

@@ -4,10 +4,8 @@
 use std::collections::BTreeMap;
 
 use litemap::LiteMap;
-use redrill_node::{Fact, SlotRange};
-use redrill_sim::dead_ends::{
-    DeadEnd, cannot_start, dead_ends, had_peers, refused_replicas, unwritable,
-};
+use redrill_node::Fact;
+use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, had_peers, refused_replicas};
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
@@ -94,18 +92,8 @@ impl<'t> States<'t> {
             .any(|it| it.1.has_evicted)
     }
 
-    /// The slots without a serving master at the end; `None` if the log lacks the real state.
-    pub(super) fn unserved(&self, header: &Header) -> Option<Vec<SlotRange>> {
-        Some(unwritable(self.last?, &header.nodes))
-    }
-
-    /// `unserved` is the result of [`Self::unserved`]. `None` for logs of real servers and of old versions, which lack the
-    /// real state.
-    pub(super) fn aftermath(
-        &self,
-        history: &History<'_>,
-        unserved: Option<&[SlotRange]>,
-    ) -> Option<Aftermath> {
+    /// `None` for logs of real servers and of old versions, which lack the real state.
+    pub(super) fn aftermath(&self, history: &History<'_>) -> Option<Aftermath> {
         let header = &history.trace.header;
         let (first, last) = (self.before_heal?, self.last?);
         let problems = |state| -> Vec<Problem> {
@@ -118,7 +106,7 @@ impl<'t> States<'t> {
             log: &history.elections,
             announcements: &history.nodes.announcements,
         };
-        let is_down = !unserved?.is_empty();
+        let is_down = !history.unserved.as_ref()?.is_empty();
         let has_ended = |node: NodeNumber| last.nodes.get(usize::from(node)) == Some(&None);
         let ended = self.fatal.iter().filter(|(node, _)| has_ended(**node));
         let ended = ended.map(|(node, error)| cannot_start(&shards.name(*node), error).into());

@@ -226,12 +226,11 @@ impl Measures {
             ..
         } = history;
         let tally = Tally::new(history);
-        let unserved = tally.states.unserved(&trace.header);
-        let aftermath = tally.states.aftermath(history, unserved.as_deref());
+        let aftermath = tally.states.aftermath(history);
         let is_down = aftermath.as_ref().is_some_and(|left| left.is_down);
         let mut lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
         let log = stories::Log::new(history);
-        let (outages, tales) = outages::all(history, &log, findings, unserved.as_deref());
+        let (outages, tales) = outages::all(history, &log, findings);
         let later = LaterValues {
             stories: tales.iter().map(|tale| tale.story(&log.names)).collect(),
             replaced_after_pauses_ms: failovers::pauses_ms(history),

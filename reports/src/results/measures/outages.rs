@@ -1,6 +1,5 @@
 //! The outages of the history, in the form that results have.
 
-use redrill_node::SlotRange;
 use redrill_sim::checkers::Findings;
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
@@ -99,24 +98,18 @@ impl OutageReason {
     }
 }
 
-/// `unserved` are the slots without a serving master after the time to recover, if the log says it.
 pub(super) fn all(
     history: &History<'_>,
     log: &Log<'_>,
     findings: &Findings,
-    unserved: Option<&[SlotRange]>,
 ) -> (Vec<ShardOutage>, Vec<Tale>) {
-    let courses = history.notable_outages().map(|outage| {
-        let stays = unserved.map_or(outage.next.is_none(), |slots| outage.has_any_of(slots));
-        Course::new(history, outage, outage.length.is_lower_bound && stays)
-    });
+    let courses = history
+        .notable_outages()
+        .map(|outage| Course::new(history, outage));
     let courses: Vec<Course<'_>> = courses.collect();
     let mut all: Vec<_> = courses
         .iter()
-        .map(|course| ShardOutage {
-            is_permanent: course.is_permanent,
-            ..measure(history, course.outage)
-        })
+        .map(|course| measure(history, course.outage))
         .collect();
     let groups = stories::groups(history, &courses);
     let mut tales = if history.part.is_whole() {
@@ -176,6 +169,7 @@ fn measure(history: &History<'_>, outage: &Outage) -> ShardOutage {
         weather: outage.fault.and_then(|fault| fault.weather),
         lasted_ms: outage.length.ms(),
         is_open,
+        is_permanent: outage.is_permanent,
         reason: reason(outage),
         successor: next
             .or(promoted)

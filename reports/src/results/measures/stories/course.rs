@@ -9,7 +9,6 @@ use crate::history::{Cause, History, NOTABLE_US, Obstacle, Outage, State, Stretc
 /// The facts of an outage that are worth telling.
 pub(crate) struct Course<'a> {
     pub(crate) outage: &'a Outage,
-    pub(crate) is_permanent: bool,
     /// Whether the master had other slots too.
     pub(super) is_partial: bool,
     pub(super) ending: Ending,
@@ -37,7 +36,7 @@ pub(super) enum Ending {
 }
 
 impl<'a> Course<'a> {
-    pub(crate) fn new(history: &History<'_>, outage: &'a Outage, is_permanent: bool) -> Self {
+    pub(crate) fn new(history: &History<'_>, outage: &'a Outage) -> Self {
         let slots: usize = outage.slots.iter().map(|range| range.count()).sum();
         let is_crash = outage
             .fault
@@ -62,7 +61,6 @@ impl<'a> Course<'a> {
         });
         let mut course = Self {
             outage,
-            is_permanent,
             is_partial: slots
                 < history
                     .slots
@@ -144,7 +142,7 @@ impl<'a> Course<'a> {
                 course.ending,
                 course.is_by_command,
                 course.outage.length.is_lower_bound,
-                course.is_permanent,
+                course.outage.is_permanent,
             );
             (
                 course.outage.fault,

@@ -114,7 +114,7 @@ impl Group<'_> {
             End::Recovered
         } else if !self.history.trace.header.has(Evidence::Drill) {
             End::WithLogs
-        } else if self.first.is_permanent {
+        } else if self.first.outage.is_permanent {
             End::Never
         } else {
             End::WithDrill

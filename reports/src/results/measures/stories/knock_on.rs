@@ -16,7 +16,7 @@ impl Outage {
         !self.is_knock_on()
             && other.is_knock_on()
             && (span.from_us..span.to_us).contains(&other.span.from_us)
-            && (self.length.is_lower_bound || other.next.is_some())
+            && (self.length.is_lower_bound || !other.is_permanent)
     }
 }
 
