@@ -106,14 +106,17 @@ fn a_cut_reply_of_cluster_shards_is_named_and_gets_no_repair() {
 
 #[test]
 fn the_log_of_a_program_that_speaks_of_slots_and_nodes_is_no_damaged_list() {
-    let log =
-        "refreshing slots from 6 nodes\npod redis-0 has role master\nrequest id 4711 timed out\n";
-    let out = incident(
-        &tempfile::tempdir().unwrap(),
-        &format!("role:master\n{log}node {} is slow\n", "1".repeat(40)),
-        &[],
-    );
-    assert!(!out.contains("too damaged"), "{out}");
+    let slow = format!("node {} is slow", "1".repeat(40));
+    let (role, request) = ("pod redis-0 has role master", "request id 4711 timed out");
+    for log in [
+        ["refreshing slots from 6 nodes", role, request, &slow],
+        ["refreshing slots from 6 nodes", request, role, &slow],
+        ["refreshing slots: 16384", "M: starting", role, request],
+    ] {
+        let text = format!("role:master\n{}\n", log.join("\n"));
+        let out = incident(&tempfile::tempdir().unwrap(), &text, &[]);
+        assert!(!out.contains("too damaged"), "{text}{out}");
+    }
 }
 
 #[test]

@@ -8,6 +8,7 @@ use redrill_testing::Dice;
 use crate::import::RealCluster;
 use crate::import::facts::former_masters;
 use crate::import::read::list_doubts::Doubt;
+use crate::import::read::lists;
 
 #[derive(Clone, Default)]
 struct Node {
@@ -316,25 +317,48 @@ fn a_line_that_is_cut_at_any_place_is_named() {
     });
 }
 
+/// What people type after a reply.
+const AFTER_A_REPLY: [&str; 14] = [
+    "",
+    "$ ",
+    "...",
+    "Why do the slots 5461 to 10922 not move?",
+    "Who owns the slots 5461",
+    "We have 16384 slots 6 nodes and get errors",
+    "Why is the pod id changed after a restart?",
+    "Why does request id 4711 fail?",
+    "Our app connects to port 7001 and gets errors.",
+    "port 7001 gives errors",
+    "The ip of the pod has changed.",
+    "Its health fails since noon.",
+    "Should it have the role master again?",
+    "Which availability-zone should I use?",
+];
+
 #[test]
-fn a_list_of_shards_that_ends_before_the_health_of_the_first_node_of_a_shard_is_refused() {
+fn a_list_of_shards_that_ends_within_the_slots_or_a_node_of_a_later_shard_is_refused() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(Format::Shards, dice);
-        let shard = text.rfind("\nslots\n").unwrap() + "\nslots\n".len();
-        let health = shard + text[shard..].find("\nhealth\n").unwrap();
-        let ends = text[shard..=health].match_indices('\n');
-        for (end, _) in ends {
-            assert_is_cut(&text[..shard + end]);
+        let second = text.find("\nslots\n").unwrap();
+        for (end, _) in text.match_indices('\n').filter(|(end, _)| *end > second) {
+            let (before, last) = text[..end].rsplit_once('\n').unwrap();
+            let question = dice.pick(&AFTER_A_REPLY);
+            // Any word after `health` is its value, and these words could be the rest of a node.
+            let ends_a_node = before.ends_with("health") || last == "health";
+            if !ends_a_node && !question.contains("health") {
+                assert_is_cut(&format!("{}\n{question}", &text[..end]));
+            }
         }
     });
 }
 
 #[test]
-fn a_list_of_shards_that_ends_after_the_port_of_a_node_and_before_its_health_is_refused() {
+fn a_list_of_shards_that_lacks_the_end_of_its_first_node_or_its_first_line_is_refused() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(Format::Shards, dice);
-        let key = dice.pick(&["\nip\n", "\nhealth\n"]);
-        assert_is_cut(&text[..text.rfind(key).unwrap()]);
+        let key = dice.pick(&["\nport\n", "\nip\n", "\nrole\n", "\nhealth\n"]);
+        assert_is_cut(&text[..text.find(key).unwrap()]);
+        assert_is_cut(text.strip_prefix("slots\n").unwrap());
     });
 }
 
@@ -347,19 +371,14 @@ fn assert_is_cut(text: &str) {
 #[test]
 fn a_question_after_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
-        let question = dice.pick(&[
-            "Why do the slots 5461 to 10922 not move?",
-            "Why is the pod id changed after a restart?",
-            "Why does request id 4711 fail?",
-            "Our app connects to port 7001 and gets errors.",
-            "The ip of the pod has changed.",
-            "Its health fails since noon.",
-            "Should it have the role master again?",
-        ]);
+        let question = dice.pick(&AFTER_A_REPLY);
         let reply = cluster.print(Format::Shards, dice);
-        let id_of_shard = format!("id\n{}\n", "f".repeat(40));
-        for end in ["", &id_of_shard] {
-            reads_as(&format!("{reply}{end}{question}"), cluster);
+        let id = format!("id\n{}\n", "f".repeat(40));
+        let with_ids = reply.replace("\nslots\n", &format!("\n{id}slots\n")) + &id;
+        for reply in [reply, with_ids] {
+            let text = reply + question;
+            reads_as(&text, cluster);
+            assert!(lists::zones(&text).is_empty(), "{text}");
         }
     });
 }

@@ -1,4 +1,7 @@
 //! Reads the reply of `CLUSTER SHARDS`, as JSON or in any format of `redis-cli`.
+//!
+//! A question beside the reply has words such as `slots` and `port` too. So a key counts only where the reply has it: if its
+//! own words follow, or if it directly follows another part of the reply. A part that begins and does not end is a cut.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,53 +34,92 @@ const KEYS: [&str; 13] = [
 /// masters get different ones.
 ///
 /// # Errors
-/// [`NodesConfError`] if a node lacks its id or its role.
+/// [`NodesConfError`] if a shard or a node is not complete.
 pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
-    let Some(reader) = read(text) else {
+    let reader = read(text);
+    if reader.shards.is_empty() {
         return Ok(None);
-    };
-    if let Some(id) = reader.damaged {
+    }
+    if let Some(word) = reader.damaged {
         let span = text
-            .rfind(&id)
-            .map_or(0..0, |start| start..start + id.len());
+            .rfind(&word)
+            .map_or(0..0, |start| start..start + word.len());
         let problem = "the list is cut here, or this node lacks its id or its role".to_owned();
         return Err(lists::damage(text, span, "node", problem));
     }
-    Ok(Some(reader.nodes).filter(|nodes| !nodes.is_empty()))
+    let mut nodes = Vec::new();
+    for mut shard in reader.shards {
+        shard.connect((nodes.len() + shard.nodes.len()) as u64);
+        nodes.append(&mut shard.nodes);
+    }
+    Ok(Some(nodes))
 }
 
 /// The `availability-zone` of the nodes that have one.
 pub(crate) fn zones(text: &str) -> BTreeMap<NodeId, String> {
-    read(text).map(|reader| reader.zones).unwrap_or_default()
+    read(text).zones
 }
 
-fn read(text: &str) -> Option<Reader> {
+fn read(text: &str) -> Reader {
     let words = json_words(text).unwrap_or_else(|| printed_words(text));
-    let has = |key: &str| words.iter().any(|word| word == key);
-    if !has("slots") || !has("nodes") || !has("role") {
-        return None;
-    }
+    let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut reader = Reader::default();
-    for (index, word) in words.iter().enumerate() {
-        match is_key(word) {
-            true => reader.key(&words[..index], word, &words[index + 1..]),
-            false => reader.slot(word),
-        }
+    let (mut rest, mut follows_part) = (&words[..], false);
+    while let [_, after_word @ ..] = rest {
+        let after_part = reader.part(rest, follows_part);
+        follows_part = after_part.is_some();
+        rest = after_part.unwrap_or(after_word);
     }
-    reader.end_text();
-    Some(reader)
+    reader.end_shard();
+    reader
 }
 
 fn is_key(word: &str) -> bool {
     KEYS.contains(&word)
 }
 
-/// The first slot, if these words after `slots` are those of a reply: numbers up to its nodes, or up to a cut.
-fn first_slot(words: &[String]) -> Option<&String> {
-    let is_number = |word: &String| word.parse::<u16>().is_ok();
-    let next = words.iter().find(|word| !is_number(word));
-    let is_reply = next.is_none_or(|word| word == "nodes");
-    words.first().filter(|word| is_reply && is_number(word))
+fn node_id(word: &str) -> Option<NodeId> {
+    NodeId::from_hex(word.as_bytes()).ok()
+}
+
+type Words<'a> = &'a [&'a str];
+
+fn split_at_key(words: Words<'_>) -> (Words<'_>, Words<'_>) {
+    words.split_at(words.iter().take_while(|word| !is_key(word)).count())
+}
+
+/// For the words after `slots`.
+fn begins_shard(words: Words<'_>) -> bool {
+    let ["nodes", "id", id, rest @ ..] = split_at_key(words).1 else {
+        return false;
+    };
+    node_id(id).is_some() || begins_node(rest)
+}
+
+/// For the words after an id: a field of a node, and the key of the next one. An empty value is no word.
+fn begins_node(words: Words<'_>) -> bool {
+    let [first, rest @ ..] = words else {
+        return false;
+    };
+    is_key(first) && *first != "slots" && rest.iter().take(2).any(|word| is_key(word))
+}
+
+/// A node ends with its health, or where the next part begins. `None` if it is cut.
+fn after_node(words: Words<'_>) -> Option<Words<'_>> {
+    let is_end = |word: &&str| matches!(*word, "health" | "id" | "slots");
+    let end = &words[words.iter().position(is_end)?..];
+    let mut rest = match end {
+        ["health", _, rest @ ..] => rest,
+        ["id", id, ..] if node_id(id).is_some() => end,
+        ["slots", rest @ ..] if begins_shard(rest) => end,
+        _ => return None,
+    };
+    while let ["availability-zone" | "shard-id", value, after @ ..] = rest
+        && !is_key(value)
+    {
+        rest = after;
+    }
+    Some(rest)
 }
 
 /// The keys and values of `redis-cli --json`.
@@ -96,7 +138,9 @@ fn flatten(value: &Value, words: &mut Vec<String>) {
             // In the order of the reply: the slots come before the nodes, and the id before all else.
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
             sort_by_key(&mut fields, |(name, _)| {
-                KEYS.iter().position(|key| key == name)
+                KEYS.iter()
+                    .position(|key| key == name)
+                    .unwrap_or(KEYS.len())
             });
             for (name, value) in fields {
                 words.push(name.clone());
@@ -124,144 +168,144 @@ fn printed_words(text: &str) -> Vec<String> {
 
 #[derive(Default)]
 struct Reader {
-    nodes: Vec<SavedNode>,
-    /// The first node of the current shard.
-    shard: usize,
-    reads_slots: bool,
-    /// From the id of a node to its `health`. Elsewhere, a word such as `port` belongs to the text around the reply.
-    reads_node: bool,
-    slots: Vec<u16>,
-    /// That of the current shard, as it is written.
-    first_slot: Option<String>,
+    shards: Vec<Shard>,
     /// The first word of the first node or shard that is not complete.
     damaged: Option<String>,
-    /// The last node whose `health` was read. That comes after its role.
-    last_whole: Option<NodeId>,
     zones: BTreeMap<NodeId, String>,
 }
 
+struct Shard {
+    /// To show the place of a cut.
+    first_word: String,
+    slots: SlotSet,
+    nodes: Vec<SavedNode>,
+    /// Since Valkey 9.1.
+    has_id: bool,
+}
+
 impl Reader {
-    fn key(&mut self, before: &[String], key: &str, after: &[String]) {
-        let is_slots = key == "slots";
-        if is_slots {
-            self.end_shard();
-            self.first_slot = first_slot(after).cloned();
-        }
-        self.reads_slots = is_slots;
-        let Some(value) = after.first().filter(|next| !is_key(next)) else {
-            return;
-        };
-        if key == "id" {
-            // In a reply, it follows a key or the value of one.
-            let is_in_reply = before.iter().rev().take(2).any(|word| is_key(word));
-            match NodeId::from_hex(value.as_bytes()) {
-                Ok(id) => {
-                    self.nodes.push(node(id));
-                    // The id of a shard can be the last word of the reply.
-                    self.reads_node = after.get(1).is_some_and(|next| is_key(next));
-                }
-                Err(_)
-                    if is_in_reply
-                        && value.starts_with(|letter: char| letter.is_ascii_hexdigit()) =>
-                {
-                    self.damaged.get_or_insert_with(|| value.clone());
-                }
-                Err(_) => {}
+    /// Reads the slots of a shard, a node, or the id of a shard, and returns the words after it. `None` for other text.
+    fn part<'a>(&mut self, words: Words<'a>, follows_part: bool) -> Option<Words<'a>> {
+        match words {
+            ["slots", rest @ ..] if follows_part || begins_shard(rest) => Some(self.slots(rest)),
+            ["id", id, rest @ ..] if begins_node(rest) => self.node(id, rest),
+            ["id", id, rest @ ..] if follows_part => {
+                self.id_without_node(id, rest);
+                Some(rest)
             }
-        }
-        // Without a node, the key belongs to the text around the reply.
-        let Some(node) = self.nodes.get_mut(self.shard..).and_then(<[_]>::last_mut) else {
-            return;
-        };
-        match key {
-            "availability-zone" if !value.is_empty() => {
-                self.zones.insert(node.id, value.clone());
+            ["id"] if follows_part => {
+                self.cut("id");
+                None
             }
-            _ if !self.reads_node => {}
-            "port" | "tls-port" => {
-                node.address.port = value.parse().unwrap_or_default();
-                node.address.bus_port = node.address.port.saturating_add(Address::BUS_PORT_OFFSET);
-            }
-            "ip" => node.address.ip = value.parse().ok(),
-            "hostname" => node.hostname = Some(value.as_str().into()),
-            "endpoint" if node.address.ip.is_none() && value.contains('.') => {
-                node.hostname.get_or_insert_with(|| value.as_str().into());
-            }
-            "role" if matches!(value.as_str(), "master" | "primary") => {
-                node.flags |= NodeFlags::MASTER;
-            }
-            "role" if matches!(value.as_str(), "replica" | "slave") => {
-                node.flags |= NodeFlags::REPLICA
-            }
-            "health" => {
-                node.flags.set(NodeFlags::FAIL, value.starts_with("fail"));
-                self.last_whole = Some(node.id);
-                self.reads_node = false;
-            }
-            _ => {}
+            _ => None,
         }
     }
 
-    fn slot(&mut self, word: &str) {
-        let slot: Option<u16> = word.parse().ok();
-        let slot = slot.filter(|slot| usize::from(*slot) < SLOT_COUNT);
-        self.slots.extend(slot.filter(|_| self.reads_slots));
+    fn cut(&mut self, word: &str) {
+        self.damaged.get_or_insert_with(|| word.to_owned());
     }
 
-    /// A text that ends within a node lacks the rest of the list.
-    fn end_text(&mut self) {
+    fn slots<'a>(&mut self, words: Words<'a>) -> Words<'a> {
         self.end_shard();
-        if let Some((last, whole)) = self.nodes.last().zip(self.last_whole)
-            && last.id != whole
-        {
-            self.damaged.get_or_insert_with(|| last.id.to_string());
+        let (values, rest) = split_at_key(words);
+        let numbers = values.iter().filter_map(|word| word.parse().ok());
+        let numbers = Vec::from_iter(numbers.filter(|slot: &u16| usize::from(*slot) < SLOT_COUNT));
+        let pairs = numbers.as_chunks().0.iter();
+        let ranges = pairs.filter(|[first, last]| first <= last);
+        let ranges = Vec::from_iter(ranges.map(|&[first, last]| SlotRange { first, last }));
+        self.shards.push(Shard {
+            first_word: numbers.first().map_or("slots".to_owned(), u16::to_string),
+            slots: ranges.iter().collect(),
+            nodes: Vec::new(),
+            has_id: false,
+        });
+        rest.strip_prefix(&["nodes"]).unwrap_or(rest)
+    }
+
+    fn end_shard(&mut self) {
+        if let Some(shard) = self.shards.last().filter(|shard| shard.nodes.is_empty()) {
+            self.damaged.get_or_insert_with(|| shard.first_word.clone());
         }
     }
 
+    fn node<'a>(&mut self, id: &str, words: Words<'a>) -> Option<Words<'a>> {
+        let node = node_id(id).and_then(|id| self.fields(id, words));
+        let Some(((node, rest), shard)) = node.zip(self.shards.last_mut()) else {
+            self.cut(id);
+            return None;
+        };
+        shard.nodes.push(node);
+        Some(rest)
+    }
+
+    /// `None` if the node lacks its role or its end.
+    fn fields<'a>(&mut self, id: NodeId, words: Words<'a>) -> Option<(SavedNode, Words<'a>)> {
+        let rest = after_node(words)?;
+        let mut node = node(id);
+        for pair in words[..words.len() - rest.len()].windows(2) {
+            match *pair {
+                [_, value] if is_key(value) => {}
+                ["availability-zone", zone] if !zone.is_empty() => {
+                    self.zones.insert(id, zone.to_owned());
+                }
+                _ => set(&mut node, pair[0], pair[1]),
+            }
+        }
+        let has_role = node
+            .flags
+            .intersects(NodeFlags::MASTER | NodeFlags::REPLICA);
+        has_role.then_some((node, rest))
+    }
+
+    /// That of a shard, or of a node that is cut. At the end of a reply, only the shard before tells which.
+    fn id_without_node(&mut self, id: &str, rest: Words<'_>) {
+        let lacks_ids = matches!(&self.shards[..], [.., before, _] if !before.has_id);
+        if node_id(id).is_none() || lacks_ids && !rest.starts_with(&["slots"]) {
+            self.cut(id);
+        } else if let Some(shard) = self.shards.last_mut() {
+            shard.has_id = true;
+        }
+    }
+}
+
+fn set(node: &mut SavedNode, key: &str, value: &str) {
+    match (key, value) {
+        ("port" | "tls-port", _) => {
+            node.address.port = value.parse().unwrap_or_default();
+            node.address.bus_port = node.address.port.saturating_add(Address::BUS_PORT_OFFSET);
+        }
+        ("ip", _) => node.address.ip = value.parse().ok(),
+        ("hostname", _) => node.hostname = Some(value.into()),
+        ("endpoint", _) if node.address.ip.is_none() && value.contains('.') => {
+            node.hostname.get_or_insert_with(|| value.into());
+        }
+        ("role", "master" | "primary") => node.flags |= NodeFlags::MASTER,
+        ("role", "replica" | "slave") => node.flags |= NodeFlags::REPLICA,
+        ("health", _) => node.flags.set(NodeFlags::FAIL, value.starts_with("fail")),
+        _ => {}
+    }
+}
+
+impl Shard {
     /// Gives the slots to the master, and the master to its replicas.
-    fn end_shard(&mut self) {
-        let pairs = self.slots.as_chunks().0.iter();
-        let ranges: Vec<SlotRange> = (pairs.filter(|[first, last]| first <= last))
-            .map(|[first, last]| SlotRange {
-                first: *first,
-                last: *last,
-            })
-            .collect();
-        self.slots.clear();
-        // Since Valkey 9.1, a shard has an id too. Only a node has a role.
-        let mut read = self.nodes.split_off(self.shard);
-        if let Some(cut) = read
-            .iter()
-            .find(|node| node.flags.is_empty() && node.address.port > 0)
-        {
-            self.damaged.get_or_insert_with(|| cut.id.to_string());
-        }
-        read.retain(|node| !node.flags.is_empty());
-        let first_slot = self.first_slot.take();
-        if read.is_empty() && self.last_whole.is_some() {
-            self.damaged = self.damaged.take().or(first_slot);
-        }
-        self.nodes.append(&mut read);
-        let epoch = self.nodes.len() as u64;
-        let shard = &mut self.nodes[self.shard..];
+    fn connect(&mut self, epoch: u64) {
         let is_master = |node: &&mut SavedNode| node.flags.contains(NodeFlags::MASTER);
         // A master that failed may be listed beside the one that replaced it.
-        let mut masters: Vec<&mut SavedNode> = shard.iter_mut().filter(is_master).collect();
+        let mut masters: Vec<&mut SavedNode> = self.nodes.iter_mut().filter(is_master).collect();
         sort_by_key(&mut masters, |node| node.flags.contains(NodeFlags::FAIL));
         let master = masters.into_iter().next().map(|master| {
-            master.slots = Arc::new(ranges.iter().collect::<SlotSet>());
+            master.slots = Arc::new(self.slots.clone());
             master.id
         });
-        for node in shard {
+        for node in &mut self.nodes {
             // Redis 7.0 lists a former master as a shard of its own. Its epoch is lower than that of its successor.
-            let is_former = ranges.is_empty() && node.flags.contains(NodeFlags::FAIL);
+            let is_former = self.slots.is_empty() && node.flags.contains(NodeFlags::FAIL);
             node.config_epoch = if is_former { 0 } else { epoch };
             node.shard_id = master;
             if node.flags.contains(NodeFlags::REPLICA) {
                 node.replica_of = Some(master.unwrap_or(NodeId([0; 20])));
             }
         }
-        self.shard = self.nodes.len();
     }
 }
 
