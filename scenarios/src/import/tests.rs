@@ -191,14 +191,15 @@ fn a_misspelled_directive_is_a_warning_and_one_of_a_module_is_not() {
         ))
         .warnings
     };
-    says(
-        &warnings("cluster-node-timout 3000"),
-        "If it means cluster-node-timeout",
-    );
-    says(
-        &warnings("repl-rdb-chanel no"),
-        "If it means repl-rdb-channel",
-    );
+    for (line, meant) in [
+        ("cluster-node-timout 3000", "cluster-node-timeout"),
+        ("repl-rdb-chanel no", "repl-rdb-channel"),
+        ("min-slaves-to-writ 1", "min-slaves-to-write"),
+        ("cluster_node_timeout 3000", "cluster-node-timeout"),
+        ("cluster-enable yes", "cluster-enabled"),
+    ] {
+        says(&warnings(line), &format!("If it means {meant},"));
+    }
     for other in ["search-timeout 3000", "lazyfree-lazy-user-set yes"] {
         assert!(!warnings(other).contains("If it means"), "{other}");
     }

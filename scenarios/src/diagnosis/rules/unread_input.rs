@@ -18,7 +18,7 @@ use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::gaps::{Cause, Gap, PLAIN_COMMAND};
 use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
-use crate::import::read::settings::{is_default, settings};
+use crate::import::read::settings::is_default;
 
 impl LeftOut {
     #[must_use]
@@ -136,7 +136,11 @@ fn of_typo(name: &str) -> Option<String> {
     if Config::directive(name).is_some() {
         return None;
     }
-    let meant = settings().find(|known| strsim::damerau_levenshtein(name, known) <= 2)?;
+    let known = Config::directives().iter();
+    let known = known.flat_map(|directive| [Some(directive.name), directive.alias]);
+    let with_hyphens = name.replace('_', "-");
+    let is_close = |known: &&str| strsim::damerau_levenshtein(&with_hyphens, known) <= 1;
+    let meant = known.flatten().find(is_close)?;
     Some(format!(
         "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
          not start with an unknown directive."
