@@ -103,7 +103,7 @@ fn draw(trace: &Trace) {
 }
 
 #[test]
-fn a_log_with_the_greatest_time_in_any_record_can_be_drawn() {
+fn a_log_without_operations_can_be_drawn_with_the_greatest_time_in_one_record() {
     for whole in [facts(kill_master()), facts(partition_and_stall())] {
         let last = whole.records.len() - 1;
         for index in redrill_testing::sample(0..last, 5).chain([last]) {
