@@ -197,6 +197,7 @@ fn a_misspelled_directive_is_a_warning_and_one_of_a_module_is_not() {
         ("min-slaves-to-writ 1", "min-slaves-to-write"),
         ("cluster_node_timeout 3000", "cluster-node-timeout"),
         ("cluster-enable yes", "cluster-enabled"),
+        ("set_max_listpack_entries 9", "set-max-listpack-entries"),
     ] {
         says(&warnings(line), &format!("If it means {meant},"));
     }

@@ -139,8 +139,9 @@ fn of_typo(name: &str) -> Option<String> {
     let known = Config::directives().iter();
     let known = known.flat_map(|directive| [Some(directive.name), directive.alias]);
     let with_hyphens = name.replace('_', "-");
-    let is_close = |known: &&str| strsim::damerau_levenshtein(&with_hyphens, known) <= 1;
-    let meant = known.flatten().find(is_close)?;
+    let edits = |known: &&str| strsim::damerau_levenshtein(&with_hyphens, known);
+    let nearest = known.flatten().min_by_key(edits);
+    let meant = nearest.filter(|known| edits(known) <= 1)?;
     Some(format!(
         "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
          not start with an unknown directive."
