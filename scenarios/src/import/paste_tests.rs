@@ -292,6 +292,17 @@ fn shortened_ids_are_read_or_refused_and_never_reach_the_drill() {
 }
 
 #[test]
+fn shards_or_a_check_with_shortened_ids_count_as_a_damaged_list() {
+    for_drawn_clusters(|cluster, dice| {
+        let mut text = cluster.print(dice.pick(&[Format::Shards, Format::Check]), dice);
+        for node in &cluster.0 {
+            text = text.replace(&node.id, &format!("{}...", &node.id[..8]));
+        }
+        assert!(lists::is_cut(&text), "{text}");
+    });
+}
+
+#[test]
 fn a_narrow_screen_never_gives_wrong_slots_silently() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(dice.pick(&FORMATS), dice);
@@ -317,8 +328,23 @@ fn a_line_that_is_cut_at_any_place_is_named() {
     });
 }
 
+#[test]
+fn the_line_of_a_replica_that_is_cut_in_its_flags_is_named_with_any_mark() {
+    let mut dice = Dice::new(0);
+    let cluster = Cluster::draw(&mut dice);
+    let text = cluster.print(Format::Nodes, &mut dice);
+    let line = text.lines().find(|line| line.contains(" slave ")).unwrap();
+    let flags = line.find("slave").unwrap();
+    for end in flags..flags + "slave".len() {
+        for mark in ["", "$", ">", "...", "…"] {
+            let rest = format!("{}{mark}", &line[..end]);
+            is_right_or_named(&text.replace(line, &rest), &cluster);
+        }
+    }
+}
+
 /// What people type after a reply.
-const AFTER_A_REPLY: [&str; 14] = [
+const AFTER_A_REPLY: [&str; 15] = [
     "",
     "$ ",
     "...",
@@ -331,6 +357,7 @@ const AFTER_A_REPLY: [&str; 14] = [
     "port 7001 gives errors",
     "The ip of the pod has changed.",
     "Its health fails since noon.",
+    "Please check the health of my cluster.",
     "Should it have the role master again?",
     "Which availability-zone should I use?",
 ];
@@ -341,11 +368,9 @@ fn a_list_of_shards_that_ends_within_the_slots_or_a_node_of_a_later_shard_is_ref
         let text = cluster.print(Format::Shards, dice);
         let second = text.find("\nslots\n").unwrap();
         for (end, _) in text.match_indices('\n').filter(|(end, _)| *end > second) {
-            let (before, last) = text[..end].rsplit_once('\n').unwrap();
+            let (before, _) = text[..end].rsplit_once('\n').unwrap();
             let question = dice.pick(&AFTER_A_REPLY);
-            // Any word after `health` is its value, and these words could be the rest of a node.
-            let ends_a_node = before.ends_with("health") || last == "health";
-            if !ends_a_node && !question.contains("health") {
+            if !before.ends_with("health") {
                 assert_is_cut(&format!("{}\n{question}", &text[..end]));
             }
         }
@@ -369,18 +394,46 @@ fn assert_is_cut(text: &str) {
 }
 
 #[test]
-fn a_question_after_a_list_of_shards_changes_nothing() {
+fn a_question_around_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
         let question = dice.pick(&AFTER_A_REPLY);
-        let reply = cluster.print(Format::Shards, dice);
-        let id = format!("id\n{}\n", "f".repeat(40));
-        let with_ids = reply.replace("\nslots\n", &format!("\n{id}slots\n")) + &id;
-        for reply in [reply, with_ids] {
-            let text = reply + question;
+        for reply in with_and_without_shard_ids(cluster, dice) {
+            let text = format!("Output below shows id ip port role for all:\n{reply}{question}");
             reads_as(&text, cluster);
             assert!(lists::zones(&text).is_empty(), "{text}");
         }
     });
+}
+
+#[test]
+fn a_note_beside_a_value_of_a_node_in_a_list_of_shards_changes_nothing() {
+    let notes = ["<-- this one", "# new id", "<-- this port or ip changed"];
+    for_drawn_clusters(|cluster, dice| {
+        for reply in with_and_without_shard_ids(cluster, dice) {
+            let key = dice.pick(&["\nid\n", "\nport\n", "\nip\n", "\nrole\n", "\nhealth\n"]);
+            let (start, _) = dice.pick(&Vec::from_iter(reply.match_indices(key)));
+            let value = start + key.len();
+            let (before, after) = reply.split_at(value + reply[value..].find('\n').unwrap());
+            reads_as(&format!("{before} {}{after}", dice.pick(&notes)), cluster);
+        }
+    });
+}
+
+#[test]
+fn a_list_of_shards_that_lacks_the_lines_from_a_health_to_the_next_shard_is_refused() {
+    for_drawn_clusters(|cluster, dice| {
+        let text = cluster.print(Format::Shards, dice);
+        let (before, rest) = text.split_once("\nhealth\n").unwrap();
+        let next_shard = &rest[rest.find("\nslots\n").unwrap()..];
+        assert_is_cut(&format!("{before}{next_shard}"));
+    });
+}
+
+fn with_and_without_shard_ids(cluster: &Cluster, dice: &mut Dice) -> [String; 2] {
+    let reply = cluster.print(Format::Shards, dice);
+    let id = format!("id\n{}\n", "f".repeat(40));
+    let with_ids = reply.replace("\nslots\n", &format!("\n{id}slots\n")) + &id;
+    [with_ids, reply]
 }
 
 #[test]

@@ -277,7 +277,7 @@ fn the_id_of_a_shard_is_no_node() {
     let node = |node: u8, role: &str| {
         let id = id(node);
         format!(
-            "id\n{id}\nport\n6379\nip\n10.0.0.{node}\nrole\n{role}\navailability-zone\neu-{node}\n"
+            "id\n{id}\nport\n6379\nip\n10.0.0.{node}\nrole\n{role}\nhealth\nonline\navailability-zone\neu-{node}\n"
         )
     };
     let (master, replica) = (node(1, "master"), node(2, "replica"));

@@ -67,7 +67,8 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             node.replica_of = Some(id.map_err(|_| master.wrong("master", "the id of a node"))?);
         }
     }
-    if let Some(error) = damaged.filter(|_| plain.contains("slots:")) {
+    let is_check = !nodes.is_empty() || plain.contains("slots:[");
+    if let Some(error) = damaged.filter(|_| is_check) {
         return Err(error);
     }
     check_complete(unfinished)?;
@@ -160,7 +161,7 @@ fn check_replicas(
 fn damaged_head<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
     let is_role = |word: &Word<'_>| {
         matches!(
-            word.text.trim_end_matches([':', '.', '…', '$', '>']),
+            pasted::without_cut_mark(word.text).trim_end_matches(':'),
             "M" | "S"
         )
     };

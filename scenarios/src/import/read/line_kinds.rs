@@ -135,7 +135,9 @@ fn is_node(line: &str) -> bool {
     let has_link_state = line.contains(':') && line.split(' ').any(pasted::is_link_state);
     has_link_state
         || match words[..] {
-            [_, address, flags] => address.contains(':') && is_flag(flags),
+            [_, address, flags] => {
+                address.contains(':') && is_flag(pasted::without_cut_mark(flags))
+            }
             [id, ..] => start == 0 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),
             [] => false,
         }

@@ -107,10 +107,7 @@ pub(crate) fn printed_nodes(text: &str) -> Result<Vec<SavedNode>, ImportError> {
 
 /// Whether it is a part of what `CLUSTER SHARDS` or `redis-cli --cluster check` prints.
 pub(crate) fn is_cut(text: &str) -> bool {
-    let is_id = |word: &str| NodeId::from_hex(word.trim_matches('"').as_bytes()).is_ok();
-    text.contains("slots")
-        && text.split_whitespace().any(is_id)
-        && (shards::parse(text).is_err() || cluster_check::parse(text).is_err())
+    text.contains("slots") && (shards::parse(text).is_err() || cluster_check::parse(text).is_err())
 }
 
 fn printed_list(text: &str) -> Result<NodeList, ImportError> {

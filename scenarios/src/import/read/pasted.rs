@@ -92,12 +92,17 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
+/// Editors and pagers mark the end of a line that is wider than the screen.
+pub(crate) fn without_cut_mark(text: &str) -> &str {
+    text.trim_end_matches(['.', '…', '$', '>'])
+}
+
 /// The number of a line beside a node that has only the first digits of an id.
 pub(crate) fn stray_line(text: &str) -> Option<usize> {
     let plain = plain(text);
     let has_node = |line: &str| id_start(line).is_some();
     let is_stray = |line: &str| {
-        let digits = line.trim().trim_end_matches(['.', '…', '$', '>']);
+        let digits = without_cut_mark(line.trim());
         !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
     };
     let lines: Vec<&str> = plain.lines().collect();

@@ -104,15 +104,21 @@ fn begins_node(words: Words<'_>) -> bool {
     is_key(first) && *first != "slots" && rest.iter().take(2).any(|word| is_key(word))
 }
 
-/// A node ends with its health, or where the next part begins. `None` if it is cut.
-fn after_node(words: Words<'_>) -> Option<Words<'_>> {
-    let is_end = |word: &&str| matches!(*word, "health" | "id" | "slots");
-    let end = &words[words.iter().position(is_end)?..];
-    let mut rest = match end {
-        ["health", _, rest @ ..] => rest,
-        ["id", id, ..] if node_id(id).is_some() => end,
-        ["slots", rest @ ..] if begins_shard(rest) => end,
-        _ => return None,
+/// The values of `health`. Servers print `fail`, and their manual says `failed`. A prompt may follow without a space.
+fn is_health(word: &str) -> bool {
+    let letters = word.split(|letter: char| !letter.is_alphabetic()).next();
+    matches!(letters, Some("online" | "loading" | "fail" | "failed"))
+}
+
+/// A node ends with its health. `None` if the text ends or the next node begins before that.
+fn after_node(mut rest: Words<'_>) -> Option<Words<'_>> {
+    rest = loop {
+        match rest {
+            ["health", value, after @ ..] if is_health(value) => break after,
+            ["id", id, ..] if node_id(id).is_some() => return None,
+            [_, after @ ..] => rest = after,
+            [] => return None,
+        }
     };
     while let ["availability-zone" | "shard-id", value, after @ ..] = rest
         && !is_key(value)
@@ -120,6 +126,12 @@ fn after_node(words: Words<'_>) -> Option<Words<'_>> {
         rest = after;
     }
     Some(rest)
+}
+
+/// A note may stand between the fields of a whole node. Of one that is cut, or whose id is shortened, we need the first fields.
+fn is_node(id: &str, rest: Words<'_>) -> bool {
+    let is_whole = || node_id(id).is_some() && after_node(rest).is_some();
+    !is_key(id) && begins_node(rest) || is_whole()
 }
 
 /// The keys and values of `redis-cli --json`.
@@ -172,6 +184,8 @@ struct Reader {
     /// The first word of the first node or shard that is not complete.
     damaged: Option<String>,
     zones: BTreeMap<NodeId, String>,
+    /// Since Valkey 9.1.
+    has_shard_ids: bool,
 }
 
 struct Shard {
@@ -179,8 +193,6 @@ struct Shard {
     first_word: String,
     slots: SlotSet,
     nodes: Vec<SavedNode>,
-    /// Since Valkey 9.1.
-    has_id: bool,
 }
 
 impl Reader {
@@ -188,7 +200,7 @@ impl Reader {
     fn part<'a>(&mut self, words: Words<'a>, follows_part: bool) -> Option<Words<'a>> {
         match words {
             ["slots", rest @ ..] if follows_part || begins_shard(rest) => Some(self.slots(rest)),
-            ["id", id, rest @ ..] if begins_node(rest) => self.node(id, rest),
+            ["id", id, rest @ ..] if is_node(id, rest) => self.node(id, rest),
             ["id", id, rest @ ..] if follows_part => {
                 self.id_without_node(id, rest);
                 Some(rest)
@@ -217,7 +229,6 @@ impl Reader {
             first_word: numbers.first().map_or("slots".to_owned(), u16::to_string),
             slots: ranges.iter().collect(),
             nodes: Vec::new(),
-            has_id: false,
         });
         rest.strip_prefix(&["nodes"]).unwrap_or(rest)
     }
@@ -257,13 +268,13 @@ impl Reader {
         has_role.then_some((node, rest))
     }
 
-    /// That of a shard, or of a node that is cut. At the end of a reply, only the shard before tells which.
+    /// That of a shard, or of a node that is cut. At the end of a reply, only the shards before tell which.
     fn id_without_node(&mut self, id: &str, rest: Words<'_>) {
-        let lacks_ids = matches!(&self.shards[..], [.., before, _] if !before.has_id);
+        let lacks_ids = self.shards.len() > 1 && !self.has_shard_ids;
         if node_id(id).is_none() || lacks_ids && !rest.starts_with(&["slots"]) {
             self.cut(id);
-        } else if let Some(shard) = self.shards.last_mut() {
-            shard.has_id = true;
+        } else {
+            self.has_shard_ids = true;
         }
     }
 }
@@ -271,10 +282,10 @@ impl Reader {
 fn set(node: &mut SavedNode, key: &str, value: &str) {
     match (key, value) {
         ("port" | "tls-port", _) => {
-            node.address.port = value.parse().unwrap_or_default();
+            node.address.port = value.parse().unwrap_or(node.address.port);
             node.address.bus_port = node.address.port.saturating_add(Address::BUS_PORT_OFFSET);
         }
-        ("ip", _) => node.address.ip = value.parse().ok(),
+        ("ip", _) => node.address.ip = value.parse().ok().or(node.address.ip),
         ("hostname", _) => node.hostname = Some(value.into()),
         ("endpoint", _) if node.address.ip.is_none() && value.contains('.') => {
             node.hostname.get_or_insert_with(|| value.into());
