@@ -429,6 +429,19 @@ fn a_list_of_shards_that_lacks_the_lines_from_a_health_to_the_next_shard_is_refu
     });
 }
 
+#[test]
+fn a_list_of_shards_may_be_csv() {
+    let cell = |word: &str| match word.parse::<u16>() {
+        Ok(number) => number.to_string(),
+        Err(_) => format!("\"{word}\""),
+    };
+    for_drawn_clusters(|cluster, dice| {
+        for reply in with_and_without_shard_ids(cluster, dice) {
+            reads_as(&Vec::from_iter(reply.lines().map(cell)).join(","), cluster);
+        }
+    });
+}
+
 fn with_and_without_shard_ids(cluster: &Cluster, dice: &mut Dice) -> [String; 2] {
     let reply = cluster.print(Format::Shards, dice);
     let id = format!("id\n{}\n", "f".repeat(40));

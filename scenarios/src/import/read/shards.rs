@@ -171,7 +171,10 @@ fn printed_words(text: &str) -> Vec<String> {
         digits.len() < word.len() && digits.bytes().all(|byte| byte.is_ascii_digit())
     };
     let plain = pasted::plain(text);
-    let words = plain.split_whitespace();
+    let words = plain.split_whitespace().flat_map(|word| {
+        let is_csv = word.starts_with("\"slots\",");
+        word.split(move |letter| is_csv && letter == ',')
+    });
     let words = words.filter(|word| !is_number(word) && !matches!(*word, "(integer)" | "=>"));
     words
         .map(|word| word.trim_matches('"').to_owned())
