@@ -1,7 +1,7 @@
 # Compiles the source. If you have the archive of a release, release.Dockerfile is much faster.
 #
 #   docker build --tag redrill --file docs/deploy/Dockerfile .
-FROM rust:1-slim-bookworm AS build
+FROM rust:1.100-slim-bookworm AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends gcc libc6-dev && rm -rf /var/lib/apt/lists/*
 COPY . /redrill
 RUN cargo install --path /redrill/scenarios/cli --locked --root /usr/local

@@ -4,6 +4,7 @@
 use sha2::{Digest, Sha256};
 
 use super::Config;
+use crate::formats::hex;
 
 /// Directives that protect a server. Other unknown directives only cause a warning, but a misspelled
 /// one of these leaves the server open.
@@ -146,6 +147,5 @@ impl DefaultUser {
 }
 
 fn hash_of(password: &str) -> String {
-    let hash = Sha256::digest(password.as_bytes());
-    hash.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(&Sha256::digest(password.as_bytes()))
 }

@@ -2,5 +2,6 @@
 //! the input justifies, and never panic.
 
 pub mod aof;
+pub(crate) mod hex;
 pub mod rdb;
 pub mod resp;

@@ -9,6 +9,7 @@ use super::context::{BYTES_PER_STEP, Command, Context, Request, Targets, ask, ch
 use super::{errors, register, replies};
 use crate::contract::input::CommandLine;
 use crate::contract::reply::Reply;
+use crate::formats::hex;
 use crate::formats::resp::{double_text, short_double_text};
 use crate::word::Word;
 
@@ -159,7 +160,7 @@ fn line_reply(given: &Arguments<'_>, field: &str) -> Result<Table> {
 
 #[must_use]
 pub fn sha1_hex(bytes: &[u8]) -> String {
-    format!("{:x}", Sha1::digest(bytes))
+    hex::encode(&Sha1::digest(bytes))
 }
 
 fn sha1(given: Arguments<'_>) -> Result<String> {

@@ -59,7 +59,7 @@ pub(crate) use exit::Exit;
 /// A run allocates and frees many small objects. With the system allocator this takes about a tenth
 /// of its time.
 #[global_allocator]
-static ALLOCATOR: redrill_allocator::MiMalloc = redrill_allocator::MiMalloc;
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Failover drills for Redis Cluster.
 ///
@@ -144,7 +144,6 @@ fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]
 /// Runs the command line and returns the exit code.
 fn main() -> Exit {
     internal_error::end_at_any_panic();
-    redrill_allocator::keep_memory_between_runs();
     let matches = secrets::parse(|| help::by_task(Cli::command()));
     let format = matches.as_ref().ok().and_then(format_of);
     let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {

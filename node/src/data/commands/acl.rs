@@ -9,6 +9,7 @@ use super::spec::{Flags, Group, Spec, command, container};
 use crate::contract::reply::Reply;
 use crate::data::Data;
 use crate::data::clients::ClientFlags;
+use crate::formats::hex;
 
 const ANYONE: Flags = ANYTIME.union(Flags::NOSCRIPT);
 const OPERATOR: Flags = ANYONE.union(Flags::ADMIN);
@@ -98,8 +99,7 @@ fn users(_: &mut Call<'_>) -> Outcome {
 /// The password's SHA-256 hash in hexadecimal, as `ACL LIST` shows it; `None` without one.
 fn password_hash(data: &Data) -> Option<String> {
     let password = data.config.requirepass.as_deref()?;
-    let hash = Sha256::digest(password.as_bytes());
-    Some(hash.iter().map(|byte| format!("{byte:02x}")).collect())
+    Some(hex::encode(&Sha256::digest(password.as_bytes())))
 }
 
 fn list(call: &mut Call<'_>) -> Outcome {

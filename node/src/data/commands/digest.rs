@@ -5,6 +5,7 @@ use sha1::{Digest, Sha1};
 
 use crate::data::Data;
 use crate::data::store::{KeyIndex, Value};
+use crate::formats::hex;
 use crate::formats::resp::{double_text, short_double_text};
 
 #[derive(Clone, Copy, Default)]
@@ -67,7 +68,7 @@ impl Sum {
     }
 
     fn text(self) -> String {
-        self.0.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(&self.0)
     }
 }
 

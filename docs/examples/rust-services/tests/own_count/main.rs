@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
-use rand::{Rng, SeedableRng};
+use rand::{RngExt, SeedableRng};
 use redrill::Drill;
 use redrill::reports::expectations::EvaluatedExpectation;
 use redrill::sim::scenario::AnyMeasure;
