@@ -112,7 +112,7 @@ proptest! {
             .lines()
             .filter_map(|line| line.rsplit(' ').next())
             .map(|hex| {
-                let pairs = hex.as_bytes().chunks_exact(2);
+                let pairs = hex.as_bytes().as_chunks::<2>().0.iter();
                 pairs
                     .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap())
                     .collect()

@@ -100,8 +100,9 @@ fn packets() -> Vec<Vec<u8>> {
 fn payloads() -> Vec<Vec<u8>> {
     let hex = DUMPS.lines().filter_map(|line| line.rsplit(' ').next());
     hex.map(|hex| {
-        let digits = hex.as_bytes().chunks_exact(2);
-        let byte = |pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap();
+        let digits = hex.as_bytes().as_chunks::<2>().0.iter();
+        let byte =
+            |pair: &[u8; 2]| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap();
         digits.map(byte).collect()
     })
     .collect()

@@ -75,11 +75,7 @@ proptest! {
     #[test]
     fn a_truncated_drill_does_not_panic(cut in 0_usize..5000) {
         let whole = text("tests/good/every-verb.toml");
-        let mut cut = cut.min(whole.len());
-        while !whole.is_char_boundary(cut) {
-            cut -= 1;
-        }
-        read(&whole[..cut], &[]);
+        read(&whole[..whole.floor_char_boundary(cut)], &[]);
     }
 
     #[test]

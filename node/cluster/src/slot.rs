@@ -176,22 +176,17 @@ impl SlotSet {
 
     /// The slots in ascending order.
     pub fn iter(&self) -> impl Iterator<Item = Slot> + '_ {
-        self.bits
-            .chunks_exact(8)
-            .enumerate()
-            .flat_map(|(index, chunk)| {
-                let mut word = chunk
-                    .iter()
-                    .rev()
-                    .fold(0_u64, |word, &byte| word << 8 | u64::from(byte));
-                std::iter::from_fn(move || {
-                    (word != 0).then(|| {
-                        let bit = word.trailing_zeros();
-                        word &= word - 1;
-                        (index * 64) as Slot + bit as Slot
-                    })
+        let (words, _) = self.bits.as_chunks();
+        words.iter().enumerate().flat_map(|(index, &bytes)| {
+            let mut word = u64::from_le_bytes(bytes);
+            std::iter::from_fn(move || {
+                (word != 0).then(|| {
+                    let bit = word.trailing_zeros();
+                    word &= word - 1;
+                    (index * 64) as Slot + bit as Slot
                 })
             })
+        })
     }
 
     /// The slots as ranges in ascending order, with neighbouring slots joined.

@@ -1,11 +1,6 @@
 //! The command line. It has the same form as that of `redis-server`: an optional configuration file,
 //! then `--directive value`.
 
-#![allow(
-    unused_assignments,
-    reason = "Rust 1.93 reports it for the code that derives Diagnostic"
-)]
-
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};

@@ -322,11 +322,11 @@ fn save_points(setting: &Setting) -> Vec<SavePoint> {
         .iter()
         .filter_map(|word| word.parse().ok())
         .collect();
-    let point = |pair: &[u64]| SavePoint {
+    let point = |pair: &[u64; 2]| SavePoint {
         after_s: pair[0],
         changes: pair[1],
     };
-    numbers.chunks_exact(2).map(point).collect()
+    numbers.as_chunks::<2>().0.iter().map(point).collect()
 }
 
 fn save_words(point: &SavePoint) -> [Box<str>; 2] {

@@ -92,7 +92,7 @@ impl File {
             // A cluster node reads its master from `nodes.conf`.
             "replicaof" => {}
             "save" => {
-                let points = words(&setting).chunks_exact(2);
+                let points = words(&setting).as_chunks::<2>().0.iter();
                 let lines: Vec<String> = points.map(|point| point.join(" ")).collect();
                 if lines.is_empty() {
                     self.put(name, "\"\"", true);
@@ -114,8 +114,8 @@ impl File {
 
     fn put_output_limits(&mut self, name: &'static str, setting: &Setting) {
         let default = OutputLimits::default().words();
-        let groups = words(setting).chunks_exact(4).zip(default.chunks_exact(4));
-        for (group, default) in groups {
+        let (groups, _) = words(setting).as_chunks::<4>();
+        for (group, default) in groups.iter().zip(default.as_chunks::<4>().0) {
             let class = match &*group[0] {
                 "slave" => "replica",
                 class => class,

@@ -168,7 +168,7 @@ pub(super) fn client_output_buffer_limit(
             .flat_map(|class| [*class, "0", "0", "0"].map(Box::from))
             .collect(),
     };
-    for group in words.chunks_exact(4) {
+    for group in words.as_chunks::<4>().0 {
         let class = if group[0].eq_ignore_ascii_case("replica") {
             "slave"
         } else {

@@ -186,7 +186,11 @@ impl Nodes {
         let settings = node.settings.at(at_us);
         match command.split_whitespace().collect::<Vec<_>>()[..] {
             ["config", "set", ref directives @ ..] => {
-                let pairs = directives.chunks_exact(2).map(|pair| (pair[0], pair[1]));
+                let pairs = directives
+                    .as_chunks()
+                    .0
+                    .iter()
+                    .map(|&[name, value]| (name, value));
                 self.announcements.configure(number, pairs.clone());
                 node.set_by.extend(
                     pairs

@@ -78,8 +78,8 @@ impl SourceCode for WholeLines {
             return Err(MietteError::OutOfBounds);
         };
         // Of a long line, only the part around the span.
-        let from = cut(before, first.saturating_sub(MAX_LINE));
-        let to = cut(after, MAX_LINE);
+        let from = before.floor_char_boundary(first.saturating_sub(MAX_LINE));
+        let to = after.floor_char_boundary(MAX_LINE);
         let whole_start = before.rfind('\n').map_or(0, |at| at + 1);
         let line_start = whole_start.max(from);
         let line_end = last + after[..to].find(['\r', '\n']).unwrap_or(to);
@@ -192,21 +192,13 @@ impl Draft {
     }
 }
 
-/// The last position up to `at` that is not inside of a character.
-fn cut(text: &str, at: usize) -> usize {
-    let positions = (0..=at.min(text.len())).rev();
-    { positions }
-        .find(|at| text.is_char_boundary(*at))
-        .unwrap_or(0)
-}
-
 /// The part of a span that a message marks: all, or its first line if it is long.
 fn marked(sources: &Sources, span: Span) -> Range<usize> {
     let text = sources.text(span);
     if text.len() <= MAX_MARKED {
         return span.range();
     }
-    let start = &text[..cut(text, MAX_MARKED)];
+    let start = &text[..text.floor_char_boundary(MAX_MARKED)];
     let line = start.find('\n').unwrap_or(start.len()).max(1);
     span.range().start..span.range().start + line
 }

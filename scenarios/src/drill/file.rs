@@ -25,10 +25,7 @@ pub(crate) struct DrillFile {
 impl DrillFile {
     pub(crate) fn new(shown: &str, default_name: &str, text: String) -> Self {
         // A name of a file can be longer than that of a drill.
-        let mut length = default_name.len().min(NAME_BYTES.most as usize);
-        while !default_name.is_char_boundary(length) {
-            length -= 1;
-        }
+        let length = default_name.floor_char_boundary(NAME_BYTES.most as usize);
         Self {
             shown: shown.to_owned(),
             default_name: default_name[..length].to_owned(),

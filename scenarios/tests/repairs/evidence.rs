@@ -134,9 +134,9 @@ fn answers(cluster: &mut Cluster<'_>, address: &str, text: &mut String) -> NodeA
     *text += &format!("\n{address}:\n{list}");
     let config = cluster.ask(node, "CONFIG GET *").unwrap_or_default();
     let lines: Vec<&str> = config.split('\n').collect();
-    for pair in lines.chunks_exact(2) {
-        if settings().chain(HOST_SETTINGS).any(|name| name == pair[0]) {
-            let _ = answers.settings.set(pair[0], pair[1]);
+    for &[name, value] in lines.as_chunks().0 {
+        if settings().chain(HOST_SETTINGS).any(|it| it == name) {
+            let _ = answers.settings.set(name, value);
         }
     }
     answers

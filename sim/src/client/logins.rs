@@ -70,7 +70,7 @@ fn new_password(action: &StepAction) -> Option<Vec<u8>> {
     };
     let words = split_args(command.as_bytes())?;
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
-    let mut pairs = words.chunks_exact(2);
+    let mut pairs = words.as_chunks::<2>().0.iter();
     pairs.next().filter(|name| is(&name[1], "set"))?;
     let pair = pairs.find(|pair| is(&pair[0], "requirepass") && !pair[1].is_empty())?;
     Some(pair[1].clone())

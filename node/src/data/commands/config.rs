@@ -100,8 +100,10 @@ fn set(call: &mut Call<'_>) -> Outcome {
         }
     }
     let pairs: Vec<[_; 2]> = call.words[2..]
-        .chunks_exact(2)
-        .map(|pair| [text(&pair[0]), String::from_utf8_lossy(&pair[1])])
+        .as_chunks()
+        .0
+        .iter()
+        .map(|[name, value]| [text(name), String::from_utf8_lossy(value)])
         .collect();
     let client = call.client();
     let client = client.and_then(|client| call.node.data.clients.get(client));

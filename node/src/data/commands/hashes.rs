@@ -91,12 +91,10 @@ fn put_pairs(call: &mut Call<'_>) -> Result<usize, CommandError> {
         if prepares && pairs.len() / 2 > limits.hash_entries {
             hash.enlarge();
         }
-        let put = |pair: &[Word]| hash.insert_within(pair[0].clone(), pair[1].clone(), limits);
-        pairs
-            .chunks_exact(2)
-            .map(put)
-            .filter(|&added| added)
-            .count()
+        let put =
+            |[field, value]: &[Word; 2]| hash.insert_within(field.clone(), value.clone(), limits);
+        let (pairs, _) = pairs.as_chunks();
+        pairs.iter().map(put).filter(|&added| added).count()
     });
     call.changed();
     Ok(added)

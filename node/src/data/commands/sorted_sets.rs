@@ -298,9 +298,9 @@ fn add_all(call: &mut Call<'_>, rewritten: Option<&[Word]>, mut options: Options
 /// Whether the arguments alone end the compact encoding, even if they add nothing (`zsetTypeMaybeConvert`).
 fn looks_large(call: &Call<'_>, pairs: &[Word]) -> bool {
     let limits = &call.node.data.config.limits;
-    let is_long = |pair: &[Word]| pair[1].len() > limits.sorted_set_value_bytes;
+    let is_long = |[_, member]: &[Word; 2]| member.len() > limits.sorted_set_value_bytes;
     (pairs.len() / 2 > limits.sorted_set_entries && call.has(SINCE_7_2))
-        || (pairs.chunks_exact(2).any(is_long) && call.has(&[Engine::Valkey80]))
+        || (pairs.as_chunks().0.iter().any(is_long) && call.has(&[Engine::Valkey80]))
 }
 
 pub(super) fn score(call: &Call<'_>, word: &[u8]) -> Result<f64, CommandError> {

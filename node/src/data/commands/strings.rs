@@ -514,8 +514,8 @@ fn mset(call: &mut Call<'_>) -> Outcome {
 
 fn msetnx(call: &mut Call<'_>) -> Outcome {
     check_pairs(call)?;
-    for pair in call.words[1..].chunks_exact(2) {
-        if call.find(&pair[0]).is_some() {
+    for [key, _] in call.words[1..].as_chunks().0 {
+        if call.find(key).is_some() {
             return Ok(Reply::Integer(0));
         }
     }
@@ -531,9 +531,9 @@ fn check_pairs(call: &Call<'_>) -> Result<(), CommandError> {
 }
 
 fn put_pairs(call: &mut Call<'_>) {
-    for pair in call.words[1..].chunks_exact(2) {
-        let index = call.find(&pair[0]);
-        call.put(&pair[0], index, pair[1].clone(), None);
+    for [key, value] in call.words[1..].as_chunks().0 {
+        let index = call.find(key);
+        call.put(key, index, value.clone(), None);
     }
     call.changed();
 }

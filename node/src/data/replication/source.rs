@@ -380,8 +380,7 @@ pub(crate) fn replconf(data: &mut Data, client: ClientId, arguments: &[Word]) ->
     if !arguments.len().is_multiple_of(2) {
         return Some(Reply::error("ERR syntax error"));
     }
-    for pair in arguments.chunks_exact(2) {
-        let (option, value) = (&pair[0], &pair[1]);
+    for [option, value] in arguments.as_chunks().0 {
         let text = String::from_utf8_lossy(value);
         match option.to_ascii_lowercase().as_slice() {
             b"listening-port" => match text.parse() {

@@ -213,8 +213,7 @@ fn part(line: &[u8]) -> Result<Part, &'static str> {
     let words = split_args(line).filter(|words| words.len() >= 6 && words.len() % 2 == 0);
     let words = words.ok_or(FORMAT)?;
     let (mut name, mut number, mut kind) = (None, None, None);
-    for pair in words.chunks_exact(2) {
-        let (key, value) = (&pair[0], &pair[1]);
+    for [key, value] in words.as_chunks().0 {
         if key.eq_ignore_ascii_case(b"file") {
             let text = String::from_utf8(value.to_vec()).map_err(|_| FORMAT)?;
             if text.contains(['/', '\\']) {

@@ -215,7 +215,7 @@ impl<'a> Parser<'a> {
 
 /// `\uXXXX`, or two of them for a surrogate pair.
 fn unicode_escape(text: &[u8]) -> Option<char> {
-    let units = text.chunks_exact(6).map_while(|escape| {
+    let units = text.as_chunks::<6>().0.iter().map_while(|escape| {
         let add = |sum: u16, &digit| Some(sum << 4 | char::from(digit).to_digit(16)? as u16);
         escape.strip_prefix(b"\\u")?.iter().try_fold(0, add)
     });

@@ -1,5 +1,3 @@
-use unicode_width::UnicodeWidthStr as _;
-
 use super::*;
 use crate::sample::{kill_master, partition_and_stall};
 

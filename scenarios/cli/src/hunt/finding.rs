@@ -154,11 +154,9 @@ impl Finding {
         let head = format!("{}\n{}", wrapped(&alarm.to_string(), 98), alarm.story);
         let head = head.trim_end().replace('\n', "\n# ");
         let name = format!("{}_{}", alarm.kind.code().to_lowercase(), case.seed);
-        let servers = self
-            .server_arguments()
-            .chunks_exact(2)
-            .filter(|it| it[0] == "--server");
-        let servers = String::from_iter(servers.map(|it| format!(".server({:?})?", it[1])));
+        let (options, _) = self.server_arguments().as_chunks();
+        let servers = options.iter().filter(|[name, _]| name == "--server");
+        let servers = String::from_iter(servers.map(|[_, server]| format!(".server({server:?})?")));
         let test = format!(
             "#[test]\n\
              fn {name}_is_fixed() -> Result<(), Box<dyn std::error::Error>> {{\n    \

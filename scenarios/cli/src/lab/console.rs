@@ -220,7 +220,8 @@ fn answer_to_last_step(drill: &Drill, seed: u64) -> Result<(Answer, u32), String
 }
 
 fn shortened(mut reply: String) -> String {
-    if let Some(end) = (MOST_REPLY_BYTES..reply.len()).find(|end| reply.is_char_boundary(*end)) {
+    let end = reply.ceil_char_boundary(MOST_REPLY_BYTES);
+    if end < reply.len() {
         let more = reply.len() - end;
         reply.truncate(end);
         reply.push_str(&format!("\n(and {more} more bytes)"));

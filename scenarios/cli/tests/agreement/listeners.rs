@@ -119,12 +119,11 @@ fn answers(replies: &NodeReplies, port: u16) -> Answers {
             Reply::Array(replies.shards.iter().map(|word| bulk(word)).collect()),
         ),
     ]);
-    for pair in replies.config.chunks_exact(2) {
-        let name = &pair[0];
+    for [name, value] in replies.config.as_chunks().0 {
         let value = if name == "port" {
             &port.to_string()
         } else {
-            &pair[1]
+            value
         };
         answers.insert(
             format!("config get {name}"),

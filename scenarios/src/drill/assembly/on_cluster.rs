@@ -53,7 +53,7 @@ pub(super) fn merge(
         read(&folder.join(path), named.span, sources, diagnostics)?
     } else if let Value::Table(cluster) = &named.value {
         // `--kubernetes` has a cluster, but no file of it.
-        let cluster = Some(cluster.clone()).filter(|_| !named.span.in_file())?;
+        let cluster = (!named.span.in_file()).then(|| cluster.clone())?;
         (cluster, sources.text(named.span).to_owned())
     } else {
         return None;

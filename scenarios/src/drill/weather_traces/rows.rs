@@ -6,7 +6,7 @@ use csv::{ReaderBuilder, StringRecord, Trim};
 use super::table::LineError;
 use crate::drill::source::Span;
 
-const DELIMITERS: [u8; 4] = [b'|', b'\t', b';', b','];
+const DELIMITERS: [u8; 4] = *b"|\t;,";
 
 /// Lines from which we guess the delimiter. A title above the table can contain another one.
 const SAMPLE_LINES: usize = 20;

@@ -34,7 +34,7 @@ impl Stat {
         let ticks = user_and_system
             .filter_map(|it| it.parse::<u64>().ok())
             .sum();
-        Some(Self { state, ticks }).filter(|_| !matches!(state, 'Z' | 'X'))
+        (!matches!(state, 'Z' | 'X')).then_some(Self { state, ticks })
     }
 }
 

@@ -33,7 +33,9 @@ pub(super) fn in_program(file: &[u8]) -> Option<Vec<Range<u64>>> {
         .filter(|it| number(it, 0, 4) == Some(1))
         .find_map(|it| number(it, 16, 8))?;
     let counters = content(table)?
-        .chunks_exact(SYMBOL_BYTES)
+        .as_chunks::<SYMBOL_BYTES>()
+        .0
+        .iter()
         .filter_map(|symbol| {
             names
                 .get(number(symbol, 0, 4)? as usize..)

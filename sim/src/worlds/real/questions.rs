@@ -278,7 +278,7 @@ impl Questions<'_, '_> {
         let open = match connection.open {
             Some(open) => {
                 connection.skip_late(self.kernel);
-                Some(open).filter(|_| connection.late == 0)?
+                (connection.late == 0).then_some(open)?
             }
             None => {
                 encode_command(

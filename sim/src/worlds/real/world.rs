@@ -49,9 +49,10 @@ impl RealWorld<'_> {
             return command;
         }
         let number = |word: &Word| String::from_utf8_lossy(word).parse::<u16>().unwrap_or(0);
-        let slots = command[2..]
-            .chunks_exact(2)
-            .flat_map(|it| number(&it[0])..=number(&it[1]));
+        let (ranges, _) = command[2..].as_chunks();
+        let slots = ranges
+            .iter()
+            .flat_map(|[first, last]| number(first)..=number(last));
         let slots = slots.map(|slot| Word::from(slot.to_string().into_bytes()));
         words("CLUSTER ADDSLOTS").into_iter().chain(slots).collect()
     }

@@ -91,7 +91,7 @@ impl Tracer {
     fn next_task(&mut self) -> Option<Pid> {
         let (now_ns, current) = (self.clock.now_ns(), self.schedule.current);
         let urgent = self.next_urgent(now_ns);
-        let continues = Some(current).filter(|_| now_ns < self.schedule.turn_ends_ns);
+        let continues = (now_ns < self.schedule.turn_ends_ns).then_some(current);
         let first = urgent.into_iter().chain(continues);
         let (tid, _) = (first.filter_map(|it| self.tasks.get_key_value(&it)))
             .chain(self.tasks.range((Excluded(current), Unbounded)))

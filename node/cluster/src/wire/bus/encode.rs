@@ -106,7 +106,8 @@ fn put_ping(packet: &mut [u8], ping: &Ping) {
     let count = gossip.len().min(GOSSIP_MAX);
     put_u16(packet, at::COUNT, count as u16);
     let (entries, extensions) = packet[at::HEADER..].split_at_mut(count * at::GOSSIP);
-    for (entry, gossip) in entries.chunks_exact_mut(at::GOSSIP).zip(&*gossip) {
+    let (entries, _) = entries.as_chunks_mut::<{ at::GOSSIP }>();
+    for (entry, gossip) in entries.iter_mut().zip(&*gossip) {
         put_gossip(entry, gossip);
     }
     let count = put_extensions(extensions, ping);

@@ -80,7 +80,7 @@ impl Point {
         }
         .bits();
         let digit = |nth: u32| DIGITS[(bits >> (2 * FINEST - 5 * nth) & 31) as usize];
-        (1..=10).map(digit).chain([b'0']).collect()
+        (1..=10).map(digit).chain(*b"0").collect()
     }
 
     /// The haversine formula.

@@ -5,7 +5,7 @@ use crate::data::store::Limits;
 const DUMPS: &str = include_str!("../../../../tests/fixtures/dumps.txt");
 
 fn unhex(text: &str) -> Vec<u8> {
-    let digits = text.as_bytes().chunks_exact(2);
+    let digits = text.as_bytes().as_chunks::<2>().0.iter();
     digits
         .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap())
         .collect()

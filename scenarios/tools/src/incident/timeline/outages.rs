@@ -161,8 +161,9 @@ pub(crate) fn stops(nodes: &Nodes) -> Vec<Stop> {
                 is_open = true;
             }
             (Said::State { ok: true }, Some(last)) if is_open => {
-                last.to = Some(sign)
-                    .filter(|_| (sign.who, sign.line.pid) == (last.from.who, last.from.line.pid));
+                let is_same_process =
+                    (sign.who, sign.line.pid) == (last.from.who, last.from.line.pid);
+                last.to = is_same_process.then_some(sign);
                 is_open = false;
             }
             (Said::Starts | Said::Is { .. } | Said::Ready, _) => is_open = false,

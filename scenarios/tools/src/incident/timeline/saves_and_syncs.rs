@@ -101,7 +101,7 @@ fn replication(node: &Node, found: &mut impl FnMut(&Line, Option<&Line>, What)) 
             Said::LoadedKeys(1..) => had_data = true,
             Said::InSync { .. } => (is_copying, without_offset) = (false, None),
             Said::Starts => (had_data, is_copying, without_offset) = (false, false, None),
-            Said::WillAsk { offset, .. } => without_offset = Some(line).filter(|_| offset == 0),
+            Said::WillAsk { offset, .. } => without_offset = (offset == 0).then_some(line),
             Said::Wins if without_offset.is_some() => {
                 found(
                     line,

@@ -407,7 +407,7 @@ fn is_fail_of_new_master(message: &Message, table: &Table) -> bool {
 
 /// The value of a `CONFIG SET cluster-node-timeout`.
 fn new_timeout_us(command: &CommandLine) -> Option<u64> {
-    let mut pairs = is(command, &["CONFIG", "SET"]).then(|| command.chunks_exact(2))?;
+    let mut pairs = is(command, &["CONFIG", "SET"]).then(|| command.as_chunks::<2>().0.iter())?;
     let pair = pairs.find(|it| it[0].eq_ignore_ascii_case(b"cluster-node-timeout"))?;
     let ms: u64 = String::from_utf8_lossy(&pair[1]).parse().ok()?;
     Some(ms.saturating_mul(1_000))

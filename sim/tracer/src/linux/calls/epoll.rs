@@ -173,7 +173,7 @@ impl Tracer {
         let (mut epoll, mut found) = (epoll.borrow_mut(), 0);
         if epoll.quiet_at != Some(self.schedule.local_changes) {
             found = call.make(libc::SYS_epoll_wait, &[fd, address, most as u64, 0])? as usize;
-            epoll.quiet_at = Some(self.schedule.local_changes).filter(|_| found == 0);
+            epoll.quiet_at = (found == 0).then_some(self.schedule.local_changes);
         }
         let own = self.take_own_events(&mut epoll, most - found, network);
         let bytes = own

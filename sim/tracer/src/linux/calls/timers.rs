@@ -219,6 +219,6 @@ fn signal_of(call: &Call, id: u64) -> Result<Option<(i32, u64, Option<Pid>)>, Er
     }
     let [value, signal_and_kind, tid] = call.words(call.arguments[1])?;
     let kind = (signal_and_kind >> 32) as i32;
-    let tid = Some(tid as i32).filter(|_| kind == libc::SIGEV_THREAD_ID);
-    Ok(Some((signal_and_kind as i32, value, tid)).filter(|_| kind != libc::SIGEV_NONE))
+    let tid = (kind == libc::SIGEV_THREAD_ID).then_some(tid as i32);
+    Ok((kind != libc::SIGEV_NONE).then_some((signal_and_kind as i32, value, tid)))
 }

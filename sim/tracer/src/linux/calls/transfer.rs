@@ -133,9 +133,10 @@ fn vectors(call: &Call, address: u64, count: u64) -> Result<Vec<(u64, usize)>, E
     }
     let bytes = call.bytes(address, count as usize * 16)?;
     let words = Vec::from_iter(bytes.as_chunks().0.iter().map(|it| u64::from_ne_bytes(*it)));
-    Ok(words
-        .chunks_exact(2)
-        .map(|it| (it[0], it[1] as usize))
+    let (pairs, _) = words.as_chunks();
+    Ok(pairs
+        .iter()
+        .map(|&[address, length]| (address, length as usize))
         .collect())
 }
 
