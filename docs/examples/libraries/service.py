@@ -3,7 +3,7 @@
 
 usage: service.py limits|lock HOST:PORT SECONDS
 
-Needs `pip install redis==8.1.0 limits==5.8.0`. The keys have the tag {b}, so they belong to the first of three masters.
+Needs `pip install redis==8.2.1 limits==5.8.0`. The keys have the tag {b}, so they belong to the first of three masters.
 """
 
 import json
