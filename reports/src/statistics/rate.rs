@@ -51,6 +51,7 @@ mod tests {
         assert_interval(1.0, 0.0253, 5.5716);
         assert_interval(10.0, 4.7954, 18.3904);
         assert_interval(100.0, 81.3640, 121.6268);
+        assert_interval(160.0, 136.1685, 186.8023);
     }
 
     #[test]
