@@ -300,7 +300,7 @@ fn a_program_that_dies_silently_is_neither_late_nor_given_an_old_output() {
     let drill = Drill::new(KILL);
     drill.with_client(103, &drill.python("print('earlier')"));
     let command = drill.python(
-        "client = redis.RedisCluster.from_url(URL)
+        "client = redis.RedisCluster.from_url(URL, retry=redis.retry.Retry(redis.backoff.NoBackoff(), 0))
 while time.sleep(0.05) is None:
     try: [client.get(key) for key in 'abc']
     except Exception: os._exit(7)",
