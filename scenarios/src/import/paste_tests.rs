@@ -131,7 +131,7 @@ impl Cluster {
             };
             let health = if node.is_down { "fail" } else { "online" };
             format!(
-                "id\n{}\nport\n6379\nip\n{}\nrole\n{role}\nhealth\n{health}\n",
+                "id\n{}\nport\n6379\nip\n{}\nrole\n{role}\nreplication-offset\n14\nhealth\n{health}\n",
                 node.id, node.ip
             )
         };
@@ -336,15 +336,25 @@ fn the_line_of_a_replica_that_is_cut_in_its_flags_is_named_with_any_mark() {
     let line = text.lines().find(|line| line.contains(" slave ")).unwrap();
     let flags = line.find("slave").unwrap();
     for end in flags..flags + "slave".len() {
-        for mark in ["", "$", ">", "...", "…"] {
+        for mark in ["", "$", ">", "...", "…", "[...]", "→", "»"] {
             let rest = format!("{}{mark}", &line[..end]);
             is_right_or_named(&text.replace(line, &rest), &cluster);
         }
     }
 }
 
+#[test]
+fn a_question_that_names_a_node_and_its_address_is_no_cut_line() {
+    for_drawn_clusters(|cluster, dice| {
+        let (list, node) = (cluster.print(Format::Nodes, dice), &cluster.0[0]);
+        let mark = dice.pick(&["", "...", "-", "<--"]);
+        let text = format!("{list}{} {}:6379 {mark} is it healthy?", node.id, node.ip);
+        assert_eq!(reads_as(&text, cluster).doubts, []);
+    });
+}
+
 /// What people type after a reply.
-const AFTER_A_REPLY: [&str; 15] = [
+const AFTER_A_REPLY: [&str; 17] = [
     "",
     "$ ",
     "...",
@@ -357,6 +367,8 @@ const AFTER_A_REPLY: [&str; 15] = [
     "port 7001 gives errors",
     "The ip of the pod has changed.",
     "Its health fails since noon.",
+    "Its health failed at noon.",
+    "Why is the health online?",
     "Please check the health of my cluster.",
     "Should it have the role master again?",
     "Which availability-zone should I use?",
@@ -396,7 +408,8 @@ fn assert_is_cut(text: &str) {
 #[test]
 fn a_question_around_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
-        let question = dice.pick(&AFTER_A_REPLY);
+        let of_node = format!("Why does id {} show health fail?", cluster.0[0].id);
+        let question = [dice.pick(&AFTER_A_REPLY), &of_node][dice.below(4) / 3];
         for reply in with_and_without_shard_ids(cluster, dice) {
             let text = format!("Output below shows id ip port role for all:\n{reply}{question}");
             reads_as(&text, cluster);
@@ -407,7 +420,16 @@ fn a_question_around_a_list_of_shards_changes_nothing() {
 
 #[test]
 fn a_note_beside_a_value_of_a_node_in_a_list_of_shards_changes_nothing() {
-    let notes = ["<-- this one", "# new id", "<-- this port or ip changed"];
+    let notes = [
+        "<-- this one",
+        "# new id",
+        "<-- this port or ip changed",
+        "<-- its health failed at noon",
+        "<-- had role replica before",
+        "# role master",
+        "<-- was port 7001",
+        "<-- old ip 10.9.9.9",
+    ];
     for_drawn_clusters(|cluster, dice| {
         for reply in with_and_without_shard_ids(cluster, dice) {
             let key = dice.pick(&["\nid\n", "\nport\n", "\nip\n", "\nrole\n", "\nhealth\n"]);
@@ -430,14 +452,20 @@ fn a_list_of_shards_that_lacks_the_lines_from_a_health_to_the_next_shard_is_refu
 }
 
 #[test]
-fn a_list_of_shards_may_be_csv() {
+fn a_list_of_shards_may_be_csv_with_line_breaks_anywhere() {
     let cell = |word: &str| match word.parse::<u16>() {
         Ok(number) => number.to_string(),
         Err(_) => format!("\"{word}\""),
     };
     for_drawn_clusters(|cluster, dice| {
         for reply in with_and_without_shard_ids(cluster, dice) {
-            reads_as(&Vec::from_iter(reply.lines().map(cell)).join(","), cluster);
+            let mut csv = Vec::from_iter(reply.lines().map(cell)).join(",");
+            for _ in 0..dice.below(8) {
+                csv.insert(dice.below(csv.len()), '\n');
+            }
+            let quote = dice.pick(&["", "`"]);
+            let question = dice.pick(&AFTER_A_REPLY);
+            reads_as(&format!("{quote}{csv}{quote}\n{question}"), cluster);
         }
     });
 }

@@ -159,12 +159,7 @@ fn check_replicas(
 
 /// What is left of `M:` or `S:` in a line that has no valid id.
 fn damaged_head<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
-    let is_role = |word: &Word<'_>| {
-        matches!(
-            pasted::without_cut_mark(word.text).trim_end_matches(':'),
-            "M" | "S"
-        )
-    };
+    let is_role = |word: &Word<'_>| matches!(pasted::without_cut_mark(word.text), "M" | "S");
     line.iter().copied().take(2).find(is_role)
 }
 

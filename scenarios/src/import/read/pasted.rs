@@ -92,9 +92,9 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
-/// Editors and pagers mark the end of a line that is wider than the screen.
+/// Editors and pagers mark the end of a line that is wider than the screen, with signs such as `$` or `[...]`.
 pub(crate) fn without_cut_mark(text: &str) -> &str {
-    text.trim_end_matches(['.', '…', '$', '>'])
+    text.trim_end_matches(|it: char| !it.is_alphanumeric())
 }
 
 /// The number of a line beside a node that has only the first digits of an id.

@@ -114,7 +114,9 @@ fn is_health(word: &str) -> bool {
 fn after_node(mut rest: Words<'_>) -> Option<Words<'_>> {
     rest = loop {
         match rest {
+            ["replication-offset", offset, ..] if offset.parse::<i64>().is_err() => return None,
             ["health", value, after @ ..] if is_health(value) => break after,
+            ["health", ..] => return None,
             ["id", id, ..] if node_id(id).is_some() => return None,
             [_, after @ ..] => rest = after,
             [] => return None,
@@ -164,21 +166,41 @@ fn flatten(value: &Value, words: &mut Vec<String>) {
     }
 }
 
+/// The cells of `redis-cli --csv`, as one line. A line break can be anywhere in them.
+fn csv_line(text: &str) -> Option<String> {
+    let joined = String::from_iter(text.lines().map(str::trim));
+    let (_, after_key) = joined.split_once("\"slots\",")?;
+    // JSON has a bracket here.
+    let is_csv = after_key.starts_with(|it: char| it.is_ascii_digit() || matches!(it, ',' | '"'));
+    is_csv.then(|| joined.replace([',', '"'], " "))
+}
+
 /// The words without the numbers of list items, types and quotes: `1) 1) "slots"`, `2) (integer) 5460`.
-fn printed_words(text: &str) -> Vec<String> {
+fn words_of(line: &str) -> impl Iterator<Item = &str> {
     let is_number = |word: &str| {
         let digits = word.trim_end_matches([')', '#', '~']);
-        digits.len() < word.len() && digits.bytes().all(|byte| byte.is_ascii_digit())
+        (1..word.len()).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit())
     };
+    line.split_whitespace()
+        .filter(move |word| !is_number(word) && !matches!(*word, "(integer)" | "=>"))
+        .map(|word| word.trim_matches('"'))
+}
+
+/// The field of a node begins a line, or follows the field before it. Elsewhere its key is a word of a note, and is left out.
+fn printed_words(text: &str) -> Vec<String> {
     let plain = pasted::plain(text);
-    let words = plain.split_whitespace().flat_map(|word| {
-        let is_csv = word.starts_with("\"slots\",");
-        word.split(move |letter| is_csv && letter == ',')
-    });
-    let words = words.filter(|word| !is_number(word) && !matches!(*word, "(integer)" | "=>"));
+    let csv = csv_line(&plain);
+    let mut words: Vec<String> = Vec::new();
+    for line in csv.as_deref().unwrap_or(&plain).lines() {
+        for (index, word) in words_of(line).enumerate() {
+            let is_field = is_key(word) && !matches!(word, "slots" | "nodes" | "id");
+            let follows_field = words.iter().rev().take(2).any(|word| is_key(word));
+            if !is_field || index == 0 || follows_field {
+                words.push(word.to_owned());
+            }
+        }
+    }
     words
-        .map(|word| word.trim_matches('"').to_owned())
-        .collect()
 }
 
 #[derive(Default)]
