@@ -20,6 +20,7 @@ impl TasksInFlight {
     }
 
     /// Adds an operation. Its number must be higher than all earlier ones.
+    #[inline]
     pub(super) fn push(&mut self, task: Task) {
         let number = task.work.number;
         if self.indexes.is_empty() {
@@ -42,6 +43,7 @@ impl TasksInFlight {
         self.indexes.get_mut(index as usize)?.as_mut()
     }
 
+    #[inline]
     pub(super) fn remove(&mut self, number: u32) -> Option<Task> {
         let index = number.checked_sub(self.first)?;
         let task = self.indexes.get_mut(index as usize)?.take()?;

@@ -211,6 +211,7 @@ impl Simulation {
     }
 
     /// Takes the next message from the input buffer of one end.
+    #[inline]
     pub(super) fn next_message(&mut self, handle: ConnectionHandle, side: Side) -> ReadResult {
         match self.connections.established_with_messages(handle) {
             Some((connection, messages)) => connection.next_message(side, messages),

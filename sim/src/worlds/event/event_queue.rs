@@ -100,6 +100,7 @@ impl<T> EventQueue<T> {
     }
 
     /// Whether nothing more is due at the present time.
+    #[inline]
     pub(super) fn is_idle(&self) -> bool {
         self.immediate.is_empty()
             && due_us(self.heap_key().min(self.timers.first_key())) > self.now_us
@@ -117,6 +118,7 @@ impl<T> EventQueue<T> {
     }
 
     /// Takes out the next event, with its time, if it is due at `limit_us` or before.
+    #[inline]
     pub(super) fn pop_until(&mut self, limit_us: u64) -> Option<(u64, Due<T>)> {
         self.refill_heap();
         let (heap, timer) = (self.heap_key(), self.timers.first_key());

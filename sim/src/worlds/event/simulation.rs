@@ -102,6 +102,7 @@ impl Simulation {
 
     /// Handles the next event and returns true. If there is none until `limit_us`, moves the clock
     /// there and returns false.
+    #[inline]
     pub(super) fn run_next(&mut self, limit_us: u64) -> bool {
         let Some((at_us, due)) = self.queue.pop_until(limit_us) else {
             self.now_us = self.now_us.max(limit_us);

@@ -181,6 +181,7 @@ impl Flow {
     }
 
     /// Returns how many bytes fit into the send buffer.
+    #[inline]
     pub(super) fn write(&mut self, bytes: u64, now_us: u64) -> u64 {
         if self.written > REBASE_AT {
             self.rebase();
@@ -208,6 +209,7 @@ impl Flow {
         self.last_sent_at_us = now_us;
     }
 
+    #[inline]
     pub(super) fn read(&mut self, bytes: u64, now_us: u64, path: &mut Path<'_>) {
         let bytes = bytes.min(self.unread_bytes()) as SequenceNumber;
         self.buffers.on_read(bytes, self.sent - self.read);
@@ -380,6 +382,7 @@ impl Flow {
     }
 
     /// Processes the one event that is due at `at_us`.
+    #[inline]
     pub(super) fn process_event(
         &mut self,
         at_us: u64,
