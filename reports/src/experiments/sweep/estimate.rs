@@ -149,7 +149,7 @@ fn gamma_interval(sum: f64, variance: f64, jump: f64) -> (f64, f64) {
     )
 }
 
-/// By bisection. If the variance is much larger than the square of the mean, the lower quantile is very close to 0.
+/// By bisection, because the quantile function of statrs stops near 1e-9 on its way to 0, which can be above the mean.
 fn gamma_quantile(mean: f64, variance: f64, share: f64) -> f64 {
     /// No 97.5 % quantile is more standard deviations above the mean (Cantelli's inequality).
     const DEVIATIONS: f64 = 6.25;
