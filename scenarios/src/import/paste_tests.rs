@@ -409,7 +409,10 @@ fn assert_is_cut(text: &str) {
 fn a_question_around_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
         let of_node = format!("Why does id {} show health fail?", cluster.0[0].id);
-        let question = [dice.pick(&AFTER_A_REPLY), &of_node][dice.below(4) / 3];
+        let question = match dice.below(4) {
+            0 => &of_node,
+            _ => dice.pick(&AFTER_A_REPLY),
+        };
         for reply in with_and_without_shard_ids(cluster, dice) {
             let text = format!("Output below shows id ip port role for all:\n{reply}{question}");
             reads_as(&text, cluster);
