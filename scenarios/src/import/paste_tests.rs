@@ -214,6 +214,20 @@ fn is_right_or_named(text: &str, cluster: &Cluster) {
     }
 }
 
+/// As in the log of a container.
+fn prefixed(text: &str) -> String {
+    String::from_iter(text.lines().map(|line| format!("redis-0 | {line}\n")))
+}
+
+/// A reply of `CLUSTER SHARDS` as a terminal shows it, but without the nesting.
+fn numbered(reply: &str) -> String {
+    let item = |(line, number): (&str, u32)| match line.parse::<u16>() {
+        Ok(_) => format!("{number}) (integer) {line}\n"),
+        Err(_) => format!("{number}) \"{line}\"\n"),
+    };
+    reply.lines().zip(1..).map(item).collect()
+}
+
 fn cut(line: &str, columns: usize, mark: &str) -> String {
     if line.len() > columns {
         format!("{}{mark}\n", &line[..columns])
@@ -299,6 +313,11 @@ fn shards_or_a_check_with_shortened_ids_count_as_a_damaged_list() {
             text = text.replace(&node.id, &format!("{}...", &node.id[..8]));
         }
         assert!(lists::is_cut(&text), "{text}");
+        if text.contains("S: ") {
+            let without_brackets = text.replace(['[', ']'], "");
+            assert!(lists::is_cut(&without_brackets), "{without_brackets}");
+            assert!(lists::is_cut(&prefixed(&text)), "{text}");
+        }
     });
 }
 
@@ -339,6 +358,10 @@ fn the_line_of_a_replica_that_is_cut_in_its_flags_is_named_with_any_mark() {
         for mark in ["", "$", ">", "...", "…", "[...]", "→", "»"] {
             let rest = format!("{}{mark}", &line[..end]);
             is_right_or_named(&text.replace(line, &rest), &cluster);
+            if !mark.is_empty() {
+                let with_note = format!("{rest} (same as above)");
+                is_right_or_named(&text.replace(line, &with_note), &cluster);
+            }
         }
     }
 }

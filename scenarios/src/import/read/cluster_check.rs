@@ -12,6 +12,8 @@ use super::pasted;
 
 const HINT: &str = "use the complete output of redis-cli --cluster check, or of CLUSTER NODES";
 
+const WHOLE_HEAD: &str = "M: or S: and a whole node id";
+
 /// At the end of a line, these are more likely the start of a port.
 const CUT_PORTS: Range<u16> = 1..1000;
 
@@ -42,9 +44,11 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             let node = node(role, id, line.get(role + 2), nodes.len() as u64 + 1, &line)?;
             check_complete(unfinished.replace(line[role]))?;
             nodes.push(node);
+        } else if let Some(role) = head_without_id(&line) {
+            return Err(role.wrong("node", WHOLE_HEAD));
         } else if let Some(role) = damaged_head(&line) {
             // Otherwise the next lines would change the node before it.
-            damaged.get_or_insert_with(|| role.wrong("node", "M: or S: and a whole node id"));
+            damaged.get_or_insert_with(|| role.wrong("node", WHOLE_HEAD));
         } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("slots:")) {
             if unfinished.is_none() {
                 return Err(line[at].wrong("node", "a line with M: or S: before the slots"));
@@ -157,9 +161,18 @@ fn check_replicas(
     })
 }
 
-/// What is left of `M:` or `S:` in a line that has no valid id.
+/// The `M:` or `S:` of a line that has an address after its shortened id. No other text looks like this.
+fn head_without_id<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
+    line.array_windows().find_map(|[role, _id, address]| {
+        let (_, port) = address.text.rsplit_once(':')?;
+        (matches!(role.text, "M:" | "S:") && port.parse::<u16>().is_ok()).then_some(*role)
+    })
+}
+
+/// What is left of `M:` or `S:` in a line that is cut. Prose can have that too.
 fn damaged_head<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
-    let is_role = |word: &Word<'_>| matches!(pasted::without_cut_mark(word.text), "M" | "S");
+    let is_role =
+        |word: &Word<'_>| matches!(pasted::without_cut_mark(word.text), "M" | "S" | "M:" | "S:");
     line.iter().copied().take(2).find(is_role)
 }
 

@@ -131,14 +131,16 @@ fn is_node(line: &str) -> bool {
         return false;
     }
     let start = pasted::id_start(line).unwrap_or_default();
-    let words: Vec<_> = line[start..].split_whitespace().take(4).collect();
+    let words: Vec<_> = line[start..].split_whitespace().take(3).collect();
     let has_link_state = line.contains(':') && line.split(' ').any(pasted::is_link_state);
     has_link_state
         || match words[..] {
             [_, address, flags] => {
-                address.contains(':') && is_flag(pasted::without_cut_mark(flags))
+                let flags = pasted::without_cut_mark(flags);
+                // People who write about a node leave out its bus port.
+                let is_printed = address.contains('@') || !flags.is_empty();
+                address.contains(':') && is_printed && is_flag(flags)
             }
-            [_, address, flags, _] => address.contains(':') && is_flag(flags),
             [id, ..] => start == 0 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),
             [] => false,
         }

@@ -92,9 +92,13 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
-/// Editors and pagers mark the end of a line that is wider than the screen, with signs such as `$` or `[...]`.
+/// Editors and pagers mark the end of a line that is wider than the screen, with signs such as `$`, `[...]` or an arrow.
+/// The colon of a label and the end of a question are no such mark.
 pub(crate) fn without_cut_mark(text: &str) -> &str {
-    text.trim_end_matches(|it: char| !it.is_alphanumeric())
+    let words = text.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+    let mut signs = text[words.len()..].chars();
+    let is_mark = signs.any(|sign| matches!(sign, '.' | '$' | '>') || !sign.is_ascii());
+    if is_mark { words } else { text }
 }
 
 /// The number of a line beside a node that has only the first digits of an id.
