@@ -663,6 +663,13 @@ fn a_replica_that_is_cut_off_endangers_only_its_own_shard() {
     let table = one_line(&redrill(folder.path(), &["check", "mine.toml"]).out);
     assert!(table.contains("m1 NO not by itself"), "{table}");
     assert!(table.contains("m2, m3 ok in"), "{table}");
+
+    let rehearse = ["rehearse", "mine.toml", "--seeds", "1", "--format", "json"];
+    let rehearsal: serde_json::Value =
+        serde_json::from_str(&redrill(folder.path(), &rehearse).out).unwrap();
+    let nodes = rehearsal["nodes"].as_array().unwrap().iter();
+    let states = Vec::from_iter(nodes.map(|node| node["state"].as_str()));
+    assert_eq!(states, [None, None, None, Some("cut-off"), None, None]);
 }
 
 #[test]
