@@ -7,6 +7,7 @@ use redrill_testing::Dice;
 
 use crate::import::RealCluster;
 use crate::import::facts::former_masters;
+use crate::import::facts::paste::{Material, Part};
 use crate::import::read::list_doubts::Doubt;
 use crate::import::read::lists;
 
@@ -370,9 +371,24 @@ fn the_line_of_a_replica_that_is_cut_in_its_flags_is_named_with_any_mark() {
 fn a_question_that_names_a_node_and_its_address_is_no_cut_line() {
     for_drawn_clusters(|cluster, dice| {
         let (list, node) = (cluster.print(Format::Nodes, dice), &cluster.0[0]);
-        let mark = dice.pick(&["", "...", "-", "<--"]);
-        let text = format!("{list}{} {}:6379 {mark} is it healthy?", node.id, node.ip);
+        let before = dice.pick(&["", "What is wrong with "]);
+        let mark = dice.pick(&["...", "-", "<--", "?"]);
+        let after = dice
+            .pick(&[" is it healthy?", mark, &format!("{mark} is it healthy?")])
+            .to_owned();
+        let text = format!("{list}{before}{} {}:6379 {after}", node.id, node.ip);
         assert_eq!(reads_as(&text, cluster).doubts, []);
+    });
+}
+
+#[test]
+fn a_label_above_a_list_and_info_below_it_change_nothing() {
+    let labels = ["", "dc1:", "7000:", "A:", "1)", "Size M, three shards"];
+    let info = format!("run_id:{}\nconnected_clients:3\n", "ab".repeat(20));
+    for_drawn_clusters(|cluster, dice| {
+        let (label, list) = (dice.pick(&labels), cluster.print(dice.pick(&FORMATS), dice));
+        let text = format!("{label}\n{list}{}", dice.pick(&["", &info]));
+        assert_eq!(reads_as(&text, cluster).doubts, [], "{text}");
     });
 }
 
@@ -444,25 +460,96 @@ fn a_question_around_a_list_of_shards_changes_nothing() {
     });
 }
 
-#[test]
-fn a_note_beside_a_value_of_a_node_in_a_list_of_shards_changes_nothing() {
-    let notes = [
-        "<-- this one",
-        "# new id",
-        "<-- this port or ip changed",
-        "<-- its health failed at noon",
-        "<-- had role replica before",
-        "# role master",
-        "<-- was port 7001",
-        "<-- old ip 10.9.9.9",
+/// Up to five words of a reply and of prose, in any order.
+fn note(dice: &mut Dice) -> String {
+    let words = [
+        "this",
+        "had",
+        "slots",
+        "nodes",
+        "id",
+        "port 7001",
+        "ip 10.9.9.9",
+        "role replica",
+        "role master",
+        "health failed",
     ];
+    let words = Vec::from_iter((0..=dice.below(5)).map(|_| dice.pick(&words)));
+    format!(
+        "{} {}",
+        dice.pick(&["<--", "#", "//", "←"]),
+        words.join(" ")
+    )
+}
+
+fn with_note(reply: &str, dice: &mut Dice) -> String {
+    let (end, _) = dice.pick(&Vec::from_iter(reply.match_indices('\n')));
+    format!("{} {}{}", &reply[..end], note(dice), &reply[end..])
+}
+
+#[test]
+fn a_note_beside_any_line_of_a_list_of_shards_changes_nothing() {
     for_drawn_clusters(|cluster, dice| {
         for reply in with_and_without_shard_ids(cluster, dice) {
-            let key = dice.pick(&["\nid\n", "\nport\n", "\nip\n", "\nrole\n", "\nhealth\n"]);
-            let (start, _) = dice.pick(&Vec::from_iter(reply.match_indices(key)));
-            let value = start + key.len();
-            let (before, after) = reply.split_at(value + reply[value..].find('\n').unwrap());
-            reads_as(&format!("{before} {}{after}", dice.pick(&notes)), cluster);
+            reads_as(&with_note(&reply, dice), cluster);
+            let of_terminal = with_note(&numbered(&reply), dice);
+            reads_as(&of_terminal, cluster);
+            reads_as(&prefixed(&of_terminal), cluster);
+            reads_as(&of_terminal.replace('\n', " "), cluster);
+        }
+    });
+}
+
+#[test]
+fn a_raw_list_of_shards_may_have_line_breaks_between_any_words() {
+    for_drawn_clusters(|cluster, dice| {
+        for reply in with_and_without_shard_ids(cluster, dice) {
+            let endpoint = dice.pick(&["\nrole\n", "\nendpoint\n?\nrole\n"]);
+            let words_in_line = dice.pick(&[2, 10, 1000]);
+            let mut text = "Here is the reply: ".to_owned();
+            for word in reply.replace("\nrole\n", endpoint).lines() {
+                text += word;
+                text.push(if dice.one_in(words_in_line) {
+                    '\n'
+                } else {
+                    ' '
+                });
+            }
+            reads_as(&text, cluster);
+        }
+    });
+}
+
+#[test]
+fn an_incident_takes_no_port_of_a_list_of_shards_for_a_setting() {
+    for_drawn_clusters(|cluster, dice| {
+        let mut text = cluster.print(Format::Shards, dice);
+        // As `redis-cli -3 --raw` prints it.
+        for key in [
+            "slots",
+            "nodes",
+            "id",
+            "port",
+            "ip",
+            "role",
+            "replication-offset",
+            "health",
+        ] {
+            text = text.replace(&format!("{key}\n"), &format!("{key} "));
+        }
+        let mut material = Material::default();
+        material.add("paste", &text);
+        let sorted = material.sort(None);
+        assert!(cluster.is(&sorted.cluster), "{text}");
+        assert_eq!(sorted.used, [("paste".to_owned(), vec![Part::List])]);
+    });
+}
+
+#[test]
+fn a_note_within_a_raw_list_of_shards_in_one_line_loses_no_node_silently() {
+    for_drawn_clusters(|cluster, dice| {
+        for reply in with_and_without_shard_ids(cluster, dice) {
+            is_right_or_named(&with_note(&reply, dice).replace('\n', " "), cluster);
         }
     });
 }

@@ -5,8 +5,8 @@ use redrill_node::formats::resp::split_args;
 
 use super::config_file::name_and_value;
 use super::look::Look;
-use super::pasted;
 use super::settings::NodeSettings;
+use super::{pasted, shards};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -27,12 +27,16 @@ impl Lines {
     pub(crate) fn of(text: &str) -> Self {
         // People put the lines that matter in bold.
         let plain = pasted::plain(text).replace("**", "");
+        let has_pairs = shards::has_pairs(&plain);
         let lines = plain.lines().map(|line| {
             // Mails and chats quote lines.
             let bare = line
                 .trim_start_matches([' ', '>', '`'])
                 .trim_end_matches([' ', '`']);
             match kind(bare) {
+                Kind::Directive if has_pairs && shards::is_pair(bare) => {
+                    (Kind::Other, line.to_owned())
+                }
                 kind @ (Kind::Field | Kind::Directive | Kind::Look) => (kind, bare.to_owned()),
                 kind @ (Kind::Node | Kind::Other) => (kind, line.to_owned()),
             }
@@ -44,10 +48,10 @@ impl Lines {
         self.text(|kind, _| kinds.contains(&kind))
     }
 
-    /// Prose and log lines with a node id look like damaged nodes.
+    /// Prose and log lines with a node id look like damaged nodes, and so do fields such as `run_id`.
     pub(crate) fn without_mentions(&self) -> String {
         self.text(|kind, line| {
-            let may_be_cut = line.split_whitespace().count() < 3;
+            let may_be_cut = kind != Kind::Field && line.split_whitespace().count() < 3;
             kind == Kind::Node || may_be_cut || !pasted::may_be_a_damaged_node(line)
         })
     }

@@ -7,7 +7,7 @@ use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{NodeId, SavedNode, SavedState};
 
 use super::error::ImportError;
-use super::line_kinds::Lines;
+use super::line_kinds::{Kind, Lines};
 use super::list_doubts::Doubt;
 use super::text::Text;
 use super::{
@@ -72,7 +72,13 @@ pub(crate) fn nodes(
     }
     // An error must not repeat a password, and a password can look like a damaged id.
     let read = printed_list(&words).or_else(|_| printed_list(&passwords::hidden(&words)));
-    read.or_else(|error| printed_list(&Lines::of(&words).without_mentions()).or(Err(error)))
+    read.or_else(|error| {
+        // Fields of `INFO`, such as `run_id`, look like damaged nodes.
+        let lines = Lines::of(&words);
+        printed_list(&lines.only(&[Kind::Node, Kind::Other]))
+            .or_else(|_| printed_list(&lines.without_mentions()))
+            .or(Err(error))
+    })
 }
 
 /// The `availability-zone` of nodes. Since Valkey 9.1, `nodes.conf` and `CLUSTER SHARDS` have it.

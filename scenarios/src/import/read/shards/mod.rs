@@ -1,17 +1,18 @@
 //! Reads the reply of `CLUSTER SHARDS`, as JSON or in any format of `redis-cli`.
 //!
-//! A question beside the reply has words such as `slots` and `port` too. So a key counts only where the reply has it: if its
-//! own words follow, or if it directly follows another part of the reply. A part that begins and does not end is a cut.
+//! A question beside the reply can begin with a word such as `slots` or `port`. So a key counts only where the reply has it:
+//! if its own words follow, or if it directly follows another part of the reply. A part that begins and does not end is a cut.
+
+mod words;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotRange, SlotSet};
-use serde_json::Value;
 use tiny_sort::stable::sort_by_key;
 
-use super::{lists, pasted};
+use super::lists;
 
 /// The keys of the reply. All other words are values, or text around the reply.
 const KEYS: [&str; 13] = [
@@ -60,8 +61,18 @@ pub(crate) fn zones(text: &str) -> BTreeMap<NodeId, String> {
     read(text).zones
 }
 
+/// `redis-cli -3 --raw` prints each key and its value in one line.
+pub(crate) fn has_pairs(text: &str) -> bool {
+    text.contains("nodes id ")
+}
+
+/// Such a line can look like a directive: `port 7000`.
+pub(crate) fn is_pair(line: &str) -> bool {
+    line.split_once(' ').is_some_and(|(key, _)| is_key(key))
+}
+
 fn read(text: &str) -> Reader {
-    let words = json_words(text).unwrap_or_else(|| printed_words(text));
+    let words = words::of(text);
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let mut reader = Reader::default();
     let (mut rest, mut follows_part) = (&words[..], false);
@@ -134,73 +145,6 @@ fn after_node(mut rest: Words<'_>) -> Option<Words<'_>> {
 fn is_node(id: &str, rest: Words<'_>) -> bool {
     let is_whole = || node_id(id).is_some() && after_node(rest).is_some();
     !is_key(id) && begins_node(rest) || is_whole()
-}
-
-/// The keys and values of `redis-cli --json`.
-fn json_words(text: &str) -> Option<Vec<String>> {
-    let json = text.get(text.find('[')?..=text.rfind(']')?)?;
-    let value: Value = serde_json::from_str(json).ok()?;
-    let mut words = Vec::new();
-    flatten(&value, &mut words);
-    Some(words)
-}
-
-fn flatten(value: &Value, words: &mut Vec<String>) {
-    match value {
-        Value::Array(items) => items.iter().for_each(|item| flatten(item, words)),
-        Value::Object(fields) => {
-            // In the order of the reply: the slots come before the nodes, and the id before all else.
-            let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
-            sort_by_key(&mut fields, |(name, _)| {
-                KEYS.iter()
-                    .position(|key| key == name)
-                    .unwrap_or(KEYS.len())
-            });
-            for (name, value) in fields {
-                words.push(name.clone());
-                flatten(value, words);
-            }
-        }
-        Value::String(text) => words.push(text.clone()),
-        Value::Null | Value::Bool(_) | Value::Number(_) => words.push(value.to_string()),
-    }
-}
-
-/// The cells of `redis-cli --csv`, as one line. A line break can be anywhere in them.
-fn csv_line(text: &str) -> Option<String> {
-    let joined = String::from_iter(text.lines().map(str::trim));
-    let (_, after_key) = joined.split_once("\"slots\",")?;
-    // JSON has a bracket here.
-    let is_csv = after_key.starts_with(|it: char| it.is_ascii_digit() || matches!(it, ',' | '"'));
-    is_csv.then(|| joined.replace([',', '"'], " "))
-}
-
-/// The words without the numbers of list items, types and quotes: `1) 1) "slots"`, `2) (integer) 5460`.
-fn words_of(line: &str) -> impl Iterator<Item = &str> {
-    let is_number = |word: &str| {
-        let digits = word.trim_end_matches([')', '#', '~']);
-        (1..word.len()).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit())
-    };
-    line.split_whitespace()
-        .filter(move |word| !is_number(word) && !matches!(*word, "(integer)" | "=>"))
-        .map(|word| word.trim_matches('"'))
-}
-
-/// The field of a node begins a line, or follows the field before it. Elsewhere its key is a word of a note, and is left out.
-fn printed_words(text: &str) -> Vec<String> {
-    let plain = pasted::plain(text);
-    let csv = csv_line(&plain);
-    let mut words: Vec<String> = Vec::new();
-    for line in csv.as_deref().unwrap_or(&plain).lines() {
-        for (index, word) in words_of(line).enumerate() {
-            let is_field = is_key(word) && !matches!(word, "slots" | "nodes" | "id");
-            let follows_field = words.iter().rev().take(2).any(|word| is_key(word));
-            if !is_field || index == 0 || follows_field {
-                words.push(word.to_owned());
-            }
-        }
-    }
-    words
 }
 
 #[derive(Default)]
