@@ -356,7 +356,7 @@ fn the_line_of_a_replica_that_is_cut_in_its_flags_is_named_with_any_mark() {
     let line = text.lines().find(|line| line.contains(" slave ")).unwrap();
     let flags = line.find("slave").unwrap();
     for end in flags..flags + "slave".len() {
-        for mark in ["", "$", ">", "...", "…", "[...]", "→", "»"] {
+        for mark in ["", "$", ">", "...", "…", "[...]", "→", "»", "\"", "\\", "+"] {
             let rest = format!("{}{mark}", &line[..end]);
             is_right_or_named(&text.replace(line, &rest), &cluster);
             if !mark.is_empty() {
@@ -372,18 +372,27 @@ fn a_question_that_names_a_node_and_its_address_is_no_cut_line() {
     for_drawn_clusters(|cluster, dice| {
         let (list, node) = (cluster.print(Format::Nodes, dice), &cluster.0[0]);
         let before = dice.pick(&["", "What is wrong with "]);
-        let mark = dice.pick(&["...", "-", "<--", "?"]);
+        let mark = dice.pick(&["...", "-", "<--", "->", "←", "?"]);
         let after = dice
             .pick(&[" is it healthy?", mark, &format!("{mark} is it healthy?")])
             .to_owned();
-        let text = format!("{list}{before}{} {}:6379 {after}", node.id, node.ip);
+        let ports = dice.pick(&["6379", "6379@16379"]);
+        let text = format!("{list}{before}{} {}:{ports} {after}", node.id, node.ip);
         assert_eq!(reads_as(&text, cluster).doubts, []);
     });
 }
 
 #[test]
 fn a_label_above_a_list_and_info_below_it_change_nothing() {
-    let labels = ["", "dc1:", "7000:", "A:", "1)", "Size M, three shards"];
+    let labels = [
+        "",
+        "dc1:",
+        "7000:",
+        "A:",
+        "1)",
+        "Size M, three shards",
+        "Why does S: 6db9699d 10.0.0.4:6379 lag?",
+    ];
     let info = format!("run_id:{}\nconnected_clients:3\n", "ab".repeat(20));
     for_drawn_clusters(|cluster, dice| {
         let (label, list) = (dice.pick(&labels), cluster.print(dice.pick(&FORMATS), dice));
@@ -506,7 +515,7 @@ fn a_raw_list_of_shards_may_have_line_breaks_between_any_words() {
         for reply in with_and_without_shard_ids(cluster, dice) {
             let endpoint = dice.pick(&["\nrole\n", "\nendpoint\n?\nrole\n"]);
             let words_in_line = dice.pick(&[2, 10, 1000]);
-            let mut text = "Here is the reply: ".to_owned();
+            let mut text = dice.pick(&["", "Reply from port 7301: "]).to_owned();
             for word in reply.replace("\nrole\n", endpoint).lines() {
                 text += word;
                 text.push(if dice.one_in(words_in_line) {
@@ -520,23 +529,51 @@ fn a_raw_list_of_shards_may_have_line_breaks_between_any_words() {
     });
 }
 
+/// As `redis-cli -3` prints a reply of `CLUSTER SHARDS`.
+fn in_pairs(reply: &str, separator: &str) -> String {
+    let keys = [
+        "slots",
+        "nodes",
+        "id",
+        "port",
+        "ip",
+        "role",
+        "replication-offset",
+        "health",
+    ];
+    let end = |line| {
+        if keys.contains(&line) {
+            separator
+        } else {
+            "\n"
+        }
+    };
+    reply.lines().flat_map(|line| [line, end(line)]).collect()
+}
+
+#[test]
+fn a_list_of_shards_may_be_quoted_or_lose_its_marks_and_a_prefix_is_named() {
+    for_drawn_clusters(|cluster, dice| {
+        let reply = cluster.print(Format::Shards, dice);
+        let pairs = in_pairs(&reply, " ");
+        for raw in [&reply, &pairs] {
+            reads_as(&format!("> {}", raw.replace('\n', "\n> ")), cluster);
+        }
+        assert!(lists::is_cut(&prefixed(&pairs)), "{pairs}");
+        let without_quotes = in_pairs(&reply, " => ").replace("port => ", "2# port => (integer) ");
+        reads_as(&without_quotes, cluster);
+        let of_terminal = numbered(&reply);
+        let without_numbers = of_terminal
+            .lines()
+            .map(|line| line.split_once(' ').unwrap().1);
+        reads_as(&Vec::from_iter(without_numbers).join(" "), cluster);
+    });
+}
+
 #[test]
 fn an_incident_takes_no_port_of_a_list_of_shards_for_a_setting() {
     for_drawn_clusters(|cluster, dice| {
-        let mut text = cluster.print(Format::Shards, dice);
-        // As `redis-cli -3 --raw` prints it.
-        for key in [
-            "slots",
-            "nodes",
-            "id",
-            "port",
-            "ip",
-            "role",
-            "replication-offset",
-            "health",
-        ] {
-            text = text.replace(&format!("{key}\n"), &format!("{key} "));
-        }
+        let text = in_pairs(&cluster.print(Format::Shards, dice), " ");
         let mut material = Material::default();
         material.add("paste", &text);
         let sorted = material.sort(None);

@@ -34,6 +34,7 @@ struct Word<'a> {
 pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
     let mut nodes: Vec<SavedNode> = Vec::new();
     let plain = pasted::plain(text);
+    check_ids(&plain)?;
     // The first word of a node whose slots or master have not come yet.
     let mut unfinished = None;
     let mut damaged = None;
@@ -44,8 +45,6 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             let node = node(role, id, line.get(role + 2), nodes.len() as u64 + 1, &line)?;
             check_complete(unfinished.replace(line[role]))?;
             nodes.push(node);
-        } else if let Some(role) = head_without_id(&line) {
-            return Err(role.wrong("node", WHOLE_HEAD));
         } else if let Some(role) = damaged_head(&line) {
             // Otherwise the next lines would change the node before it.
             damaged.get_or_insert_with(|| role.wrong("node", WHOLE_HEAD));
@@ -161,12 +160,20 @@ fn check_replicas(
     })
 }
 
-/// The `M:` or `S:` of a line that has an address after its shortened id. No other text looks like this.
-fn head_without_id<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
-    line.array_windows().find_map(|[role, _id, address]| {
-        let (_, port) = address.text.rsplit_once(':')?;
-        (matches!(role.text, "M:" | "S:") && port.parse::<u16>().is_ok()).then_some(*role)
-    })
+/// Prose can have `M:` or `S:` too, but no slots in its next line.
+fn check_ids(text: &str) -> Result<(), NodesConfError> {
+    let filled = || lines(text).filter(|line| !line.is_empty());
+    for (line, next) in filled().zip(filled().skip(1)) {
+        let role = line.iter().find(|word| matches!(word.text, "M:" | "S:"));
+        let has_slots = next.iter().any(|word| word.text.starts_with("slots:"));
+        if let Some(role) = role
+            && has_slots
+            && head(&line).is_none()
+        {
+            return Err(role.wrong("node", WHOLE_HEAD));
+        }
+    }
+    Ok(())
 }
 
 /// What is left of `M:` or `S:` in a line that is cut. Prose can have that too.

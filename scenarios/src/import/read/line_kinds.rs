@@ -2,6 +2,7 @@
 
 use redrill_node::Config;
 use redrill_node::formats::resp::split_args;
+use rustc_hash::FxHashSet;
 
 use super::config_file::name_and_value;
 use super::look::Look;
@@ -21,6 +22,9 @@ pub(crate) enum Kind {
     Other,
 }
 
+/// The ids of the nodes that have a whole line.
+type Listed<'a> = FxHashSet<&'a str>;
+
 pub(crate) struct Lines(Vec<(Kind, String)>);
 
 impl Lines {
@@ -28,12 +32,17 @@ impl Lines {
         // People put the lines that matter in bold.
         let plain = pasted::plain(text).replace("**", "");
         let has_pairs = shards::has_pairs(&plain);
+        let listed: Listed<'_> = plain
+            .lines()
+            .filter(|line| has_link_state(line))
+            .filter_map(pasted::first_id)
+            .collect();
         let lines = plain.lines().map(|line| {
             // Mails and chats quote lines.
             let bare = line
                 .trim_start_matches([' ', '>', '`'])
                 .trim_end_matches([' ', '`']);
-            match kind(bare) {
+            match kind(bare, &listed) {
                 Kind::Directive if has_pairs && shards::is_pair(bare) => {
                     (Kind::Other, line.to_owned())
                 }
@@ -73,14 +82,14 @@ impl Lines {
     }
 }
 
-fn kind(line: &str) -> Kind {
+fn kind(line: &str, listed: &Listed<'_>) -> Kind {
     if Look::is_in(line) {
         Kind::Look
     } else if is_directive(line) {
         Kind::Directive
     } else if is_field(line) {
         Kind::Field
-    } else if is_node(line) {
+    } else if is_node(line, listed) {
         Kind::Node
     } else {
         Kind::Other
@@ -116,7 +125,7 @@ fn is_field(line: &str) -> bool {
 }
 
 /// A sentence can have an id, but no address and flags after it. A line that is cut can end anywhere.
-fn is_node(line: &str) -> bool {
+fn is_node(line: &str, listed: &Listed<'_>) -> bool {
     const FLAGS: [&str; 7] = [
         "myself",
         "master",
@@ -136,16 +145,19 @@ fn is_node(line: &str) -> bool {
     }
     let start = pasted::id_start(line).unwrap_or_default();
     let words: Vec<_> = line[start..].split_whitespace().take(3).collect();
-    let has_link_state = line.contains(':') && line.split(' ').any(pasted::is_link_state);
-    has_link_state
+    has_link_state(line)
         || match words[..] {
-            [_, address, flags] => {
-                let flags = pasted::without_cut_mark(flags);
-                // People who write about a node leave out its bus port.
-                let is_printed = address.contains('@') || !flags.is_empty();
-                address.contains(':') && is_printed && is_flag(flags)
+            [id, address, flags] => {
+                let flags = flags.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+                // Signs alone can be the mark of a cut, or an arrow before a question.
+                let is_question = flags.is_empty() && listed.contains(id);
+                address.contains(':') && is_flag(flags) && !is_question
             }
             [id, ..] => start == 0 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),
             [] => false,
         }
+}
+
+fn has_link_state(line: &str) -> bool {
+    line.contains(':') && line.split(' ').any(pasted::is_link_state)
 }

@@ -156,6 +156,10 @@ pub(crate) fn id_start(line: &str) -> Option<usize> {
         .map(|(start, _)| start)
 }
 
+pub(crate) fn first_id(line: &str) -> Option<&str> {
+    Some(&line[id_start(line)?..][..ID_LENGTH])
+}
+
 /// The words of letters and digits, and where they start.
 fn words(line: &str) -> impl Iterator<Item = (usize, &str)> {
     let mut start = 0;

@@ -65,18 +65,31 @@ fn printed_words(text: &str) -> Vec<String> {
     // A line break can stand between a mark and its item.
     let mut previous = "";
     for line in csv.as_deref().unwrap_or(&plain).lines() {
-        let known = words.len();
-        for word in line.split_whitespace() {
-            if previous == INTEGER || is_mark(previous) && word.starts_with('"') {
-                words.push(word.trim_matches('"'));
-            }
-            previous = word;
+        // Mails and chats quote lines.
+        let line: Vec<&str> = line
+            .trim_start_matches(['>', ' '])
+            .split_whitespace()
+            .collect();
+        match marked_items(previous, &line) {
+            Some(mut items) => words.append(&mut items),
+            None => add_unmarked(&line, &mut words),
         }
-        if words.len() == known {
-            add_unmarked(line, &mut words);
-        }
+        previous = line.last().unwrap_or(&previous);
     }
     words.into_iter().map(str::to_owned).collect()
+}
+
+/// `None` unless the first word in quotes or of a type has its mark. Markdown removes the numbers, and a spreadsheet the quotes.
+fn marked_items<'a>(previous: &'a str, line: &[&'a str]) -> Option<Vec<&'a str>> {
+    let pairs = || [&previous].into_iter().chain(line).zip(line);
+    let is_item = |before: &str, word: &str| before == INTEGER || word.starts_with('"');
+    let (first_mark, _) = pairs().find(|(before, word)| is_item(before, word))?;
+    if !is_mark(first_mark) {
+        return None;
+    }
+    let items =
+        pairs().filter(|(before, word)| is_mark(before) && (is_item(before, word) || is_key(word)));
+    Some(items.map(|(_, word)| word.trim_matches('"')).collect())
 }
 
 /// What stands before an item: `1) 1) "slots"`, `2) (integer) 5460`, `1# "id" => "..."`.
@@ -89,18 +102,19 @@ fn is_number(word: &str) -> bool {
 }
 
 /// A whole reply can be in one line, so it may go on after a note.
-fn add_unmarked<'a>(line: &'a str, words: &mut Vec<&'a str>) {
-    let items = line.split_whitespace().filter(|word| !is_mark(word));
+fn add_unmarked<'a>(line: &[&'a str], words: &mut Vec<&'a str>) {
+    let items = line.iter().filter(|word| !is_mark(word));
     let line: Vec<&str> = items.map(|word| word.trim_matches('"')).collect();
-    let is_sentence = line
+    let mut is_sentence = line
         .first()
         .is_some_and(|first| !is_key(first) && !continues(words, first));
-    // Only the next lines show whether a reply begins there.
-    let possible_start = line.iter().position(|word| is_sentence && is_key(word));
     let mut is_reply = false;
     for (index, word) in line.iter().enumerate() {
-        let may_begin = index == 0 || Some(index) == possible_start && *word == "slots";
-        is_reply = may_begin || is_landmark(&line[index..]) || is_reply && continues(words, word);
+        let is_landmark = is_landmark(&line[index..]);
+        is_sentence &= !is_landmark;
+        // Only the next lines show whether a reply begins here.
+        let may_begin = index == 0 || is_sentence && *word == "slots";
+        is_reply = may_begin || is_landmark || is_reply && continues(words, word);
         if is_reply {
             words.push(word);
         }
@@ -111,6 +125,7 @@ fn add_unmarked<'a>(line: &'a str, words: &mut Vec<&'a str>) {
 fn is_landmark(words: Words<'_>) -> bool {
     match words {
         ["slots", rest @ ..] => begins_shard(rest),
+        ["nodes", "id", id, ..] => node_id(id).is_some(),
         ["id", id, rest @ ..] => node_id(id).is_some() && begins_node(rest),
         ["replication-offset", offset, "health", ..] => is_number(offset),
         _ => false,
