@@ -34,13 +34,18 @@ struct Word<'a> {
 pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
     let mut nodes: Vec<SavedNode> = Vec::new();
     let plain = pasted::plain(text);
-    check_ids(&plain)?;
     // The first word of a node whose slots or master have not come yet.
     let mut unfinished = None;
     let mut damaged = None;
-    for line in lines(&plain) {
+    let mut previous_role: Option<Word<'_>> = None;
+    for line in lines(&plain).filter(|line| !line.is_empty()) {
         // A prompt or a quotation mark may come before the first word.
         let starts = |start: &str| line.iter().position(|word| word.text.starts_with(start));
+        // Prose can have `M:` or `S:` too, but no slots in its next line.
+        if let (Some(role), Some(_)) = (previous_role, starts("slots:")) {
+            return Err(role.wrong("node", WHOLE_HEAD));
+        }
+        previous_role = role_without_id(&line);
         if let Some((role, id)) = head(&line) {
             let node = node(role, id, line.get(role + 2), nodes.len() as u64 + 1, &line)?;
             check_complete(unfinished.replace(line[role]))?;
@@ -54,15 +59,7 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             }
             node.slots = Arc::new(slots(&line[at..])?);
             unfinished = unfinished.filter(|_| node.flags.contains(NodeFlags::REPLICA));
-            let is_failed = line
-                .iter()
-                .flat_map(|word| word.text.split(','))
-                .any(|flag| matches!(flag, "fail" | "fail?"));
-            node.flags.set(NodeFlags::FAIL, is_failed);
-            node.flags.set(
-                NodeFlags::NOFAILOVER,
-                line.iter().any(|word| word.text.contains("nofailover")),
-            );
+            read_flags(&line, &mut node.flags);
         } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("replicates")) {
             unfinished = None;
             let master = line.get(at + 1).copied().unwrap_or(line[at]);
@@ -160,22 +157,6 @@ fn check_replicas(
     })
 }
 
-/// Prose can have `M:` or `S:` too, but no slots in its next line.
-fn check_ids(text: &str) -> Result<(), NodesConfError> {
-    let filled = || lines(text).filter(|line| !line.is_empty());
-    for (line, next) in filled().zip(filled().skip(1)) {
-        let role = line.iter().find(|word| matches!(word.text, "M:" | "S:"));
-        let has_slots = next.iter().any(|word| word.text.starts_with("slots:"));
-        if let Some(role) = role
-            && has_slots
-            && head(&line).is_none()
-        {
-            return Err(role.wrong("node", WHOLE_HEAD));
-        }
-    }
-    Ok(())
-}
-
 /// What is left of `M:` or `S:` in a line that is cut. Prose can have that too.
 fn damaged_head<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
     let is_role =
@@ -205,9 +186,19 @@ fn lines(text: &str) -> impl Iterator<Item = Vec<Word<'_>>> {
 
 /// The position of `M:` or `S:` in the first line of a node, and the node's id.
 fn head(line: &[Word<'_>]) -> Option<(usize, NodeId)> {
-    let role = (line.iter()).position(|word| matches!(word.text, "M:" | "S:"))?;
+    let role = role_position(line)?;
     let id = NodeId::from_hex(line.get(role + 1)?.text.as_bytes()).ok()?;
     Some((role, id))
+}
+
+fn role_without_id<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
+    let role = line[role_position(line)?];
+    head(line).is_none().then_some(role)
+}
+
+fn role_position(line: &[Word<'_>]) -> Option<usize> {
+    line.iter()
+        .position(|word| matches!(word.text, "M:" | "S:"))
 }
 
 fn node(
@@ -252,6 +243,18 @@ fn node(
         migrating: Vec::new(),
         importing: Vec::new(),
     })
+}
+
+fn read_flags(line: &[Word<'_>], flags: &mut NodeFlags) {
+    let is_failed = line
+        .iter()
+        .flat_map(|word| word.text.split(','))
+        .any(|flag| matches!(flag, "fail" | "fail?"));
+    flags.set(NodeFlags::FAIL, is_failed);
+    flags.set(
+        NodeFlags::NOFAILOVER,
+        line.iter().any(|word| word.text.contains("nofailover")),
+    );
 }
 
 /// Reads `slots:[0-100],[200] (102 slots) master`. Older versions write no brackets.
