@@ -558,6 +558,8 @@ fn a_list_of_shards_may_be_quoted_or_lose_its_marks_and_a_prefix_is_named() {
         let pairs = in_pairs(&reply, " ");
         for raw in [&reply, &pairs] {
             reads_as(&format!("> {}", raw.replace('\n', "\n> ")), cluster);
+            reads_as(&format!("`{}`", raw.replace('\n', "`\n`")), cluster);
+            reads_as(&format!("```\n{raw}\n```\n"), cluster);
         }
         assert!(lists::is_cut(&prefixed(&pairs)), "{pairs}");
         let without_quotes = in_pairs(&reply, " => ").replace("port => ", "2# port => (integer) ");

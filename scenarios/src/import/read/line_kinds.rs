@@ -22,30 +22,16 @@ pub(crate) enum Kind {
     Other,
 }
 
-/// The ids of the nodes that have a whole line.
-type Listed<'a> = FxHashSet<&'a str>;
-
 pub(crate) struct Lines(Vec<(Kind, String)>);
 
 impl Lines {
     pub(crate) fn of(text: &str) -> Self {
         // People put the lines that matter in bold.
         let plain = pasted::plain(text).replace("**", "");
-        let has_pairs = shards::has_pairs(&plain);
-        let listed: Listed<'_> = plain
-            .lines()
-            .filter(|line| has_link_state(line))
-            .filter_map(pasted::first_id)
-            .collect();
+        let context = Context::of(&plain);
         let lines = plain.lines().map(|line| {
-            // Mails and chats quote lines.
-            let bare = line
-                .trim_start_matches([' ', '>', '`'])
-                .trim_end_matches([' ', '`']);
-            match kind(bare, &listed) {
-                Kind::Directive if has_pairs && shards::is_pair(bare) => {
-                    (Kind::Other, line.to_owned())
-                }
+            let bare = pasted::unquoted(line);
+            match kind(bare, &context) {
                 kind @ (Kind::Field | Kind::Directive | Kind::Look) => (kind, bare.to_owned()),
                 kind @ (Kind::Node | Kind::Other) => (kind, line.to_owned()),
             }
@@ -57,11 +43,20 @@ impl Lines {
         self.text(|kind, _| kinds.contains(&kind))
     }
 
-    /// Prose and log lines with a node id look like damaged nodes, and so do fields such as `run_id`.
-    pub(crate) fn without_mentions(&self) -> String {
-        self.text(|kind, line| {
-            let may_be_cut = kind != Kind::Field && line.split_whitespace().count() < 3;
-            kind == Kind::Node || may_be_cut || !pasted::may_be_a_damaged_node(line)
+    /// All that can be part of a list of nodes, in any format.
+    pub(crate) fn list_with_prose(&self) -> String {
+        self.only(&[Kind::Node, Kind::Other])
+    }
+
+    /// Prose and log lines with a node id look like damaged nodes.
+    pub(crate) fn list_without_mentions(&self) -> String {
+        self.text(|kind, line| match kind {
+            Kind::Node => true,
+            Kind::Other => {
+                let may_be_cut = line.split_whitespace().count() < 3;
+                may_be_cut || !pasted::may_be_a_damaged_node(line)
+            }
+            Kind::Field | Kind::Directive | Kind::Look => false,
         })
     }
 
@@ -82,14 +77,32 @@ impl Lines {
     }
 }
 
-fn kind(line: &str, listed: &Listed<'_>) -> Kind {
+/// What the whole text says about its lines.
+struct Context<'a> {
+    /// The ids of the nodes that have a whole line.
+    listed: FxHashSet<&'a str>,
+    has_shard_pairs: bool,
+}
+
+impl<'a> Context<'a> {
+    fn of(text: &'a str) -> Self {
+        let whole_lines = text.lines().filter(|line| has_link_state(line));
+        Self {
+            listed: whole_lines.filter_map(pasted::first_id).collect(),
+            has_shard_pairs: shards::has_pairs(text),
+        }
+    }
+}
+
+fn kind(line: &str, context: &Context<'_>) -> Kind {
+    let is_shard_pair = context.has_shard_pairs && shards::is_pair(line);
     if Look::is_in(line) {
         Kind::Look
-    } else if is_directive(line) {
+    } else if !is_shard_pair && is_directive(line) {
         Kind::Directive
     } else if is_field(line) {
         Kind::Field
-    } else if is_node(line, listed) {
+    } else if is_node(line, context) {
         Kind::Node
     } else {
         Kind::Other
@@ -125,7 +138,7 @@ fn is_field(line: &str) -> bool {
 }
 
 /// A sentence can have an id, but no address and flags after it. A line that is cut can end anywhere.
-fn is_node(line: &str, listed: &Listed<'_>) -> bool {
+fn is_node(line: &str, context: &Context<'_>) -> bool {
     const FLAGS: [&str; 7] = [
         "myself",
         "master",
@@ -148,9 +161,9 @@ fn is_node(line: &str, listed: &Listed<'_>) -> bool {
     has_link_state(line)
         || match words[..] {
             [id, address, flags] => {
-                let flags = flags.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+                let flags = pasted::without_final_signs(flags);
                 // Signs alone can be the mark of a cut, or an arrow before a question.
-                let is_question = flags.is_empty() && listed.contains(id);
+                let is_question = flags.is_empty() && context.listed.contains(id);
                 address.contains(':') && is_flag(flags) && !is_question
             }
             [id, ..] => start == 0 && id.bytes().all(|byte| byte.is_ascii_hexdigit()),

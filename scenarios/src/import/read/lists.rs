@@ -7,7 +7,7 @@ use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{NodeId, SavedNode, SavedState};
 
 use super::error::ImportError;
-use super::line_kinds::{Kind, Lines};
+use super::line_kinds::Lines;
 use super::list_doubts::Doubt;
 use super::text::Text;
 use super::{
@@ -75,8 +75,8 @@ pub(crate) fn nodes(
     read.or_else(|error| {
         // Fields of `INFO`, such as `run_id`, look like damaged nodes.
         let lines = Lines::of(&words);
-        printed_list(&lines.only(&[Kind::Node, Kind::Other]))
-            .or_else(|_| printed_list(&lines.without_mentions()))
+        printed_list(&lines.list_with_prose())
+            .or_else(|_| printed_list(&lines.list_without_mentions()))
             .or(Err(error))
     })
 }

@@ -92,10 +92,20 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
+/// Mails and chats quote lines.
+pub(crate) fn unquoted(line: &str) -> &str {
+    line.trim_start_matches([' ', '>', '`'])
+        .trim_end_matches([' ', '`'])
+}
+
+pub(crate) fn without_final_signs(text: &str) -> &str {
+    text.trim_end_matches(|letter: char| !letter.is_alphanumeric())
+}
+
 /// Editors and pagers mark the end of a line that is wider than the screen, with signs such as `$`, `[...]` or an arrow.
 /// The colon of a label and the end of a question are no such mark.
 pub(crate) fn without_cut_mark(text: &str) -> &str {
-    let words = text.trim_end_matches(|letter: char| !letter.is_alphanumeric());
+    let words = without_final_signs(text);
     let mut signs = text[words.len()..].chars();
     let is_mark = signs.any(|sign| matches!(sign, '.' | '$' | '>') || !sign.is_ascii());
     if is_mark { words } else { text }

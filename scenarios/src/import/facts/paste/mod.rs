@@ -49,7 +49,7 @@ impl List {
     /// Prose with a node id looks like a damaged list, so each further attempt has fewer lines.
     fn find(lines: &Lines) -> Option<Self> {
         let is_list = |text: &str| lists::printed_nodes(text).is_ok_and(|nodes| !nodes.is_empty());
-        let with_prose = lines.only(&[Kind::Node, Kind::Other]);
+        let with_prose = lines.list_with_prose();
         // Logs come with megabytes of other programs' lines, and the reader tries many forms.
         if !lines.has(Kind::Node)
             && !with_prose.contains("master")

@@ -65,11 +65,7 @@ fn printed_words(text: &str) -> Vec<String> {
     // A line break can stand between a mark and its item.
     let mut previous = "";
     for line in csv.as_deref().unwrap_or(&plain).lines() {
-        // Mails and chats quote lines.
-        let line: Vec<&str> = line
-            .trim_start_matches(['>', ' '])
-            .split_whitespace()
-            .collect();
+        let line: Vec<&str> = pasted::unquoted(line).split_whitespace().collect();
         match marked_items(previous, &line) {
             Some(mut items) => words.append(&mut items),
             None => add_unmarked(&line, &mut words),
