@@ -250,6 +250,43 @@ fn unusual_spaces_change_nothing() {
 }
 
 #[test]
+fn a_fence_may_touch_a_list() {
+    for_drawn_clusters(|cluster, dice| {
+        let list = cluster.print(dice.pick(&FORMATS), dice);
+        reads_as(&format!("```{}```", list.trim_end()), cluster);
+    });
+}
+
+#[test]
+fn a_list_with_a_line_in_bold_as_code_or_in_quotes_is_read_or_refused() {
+    for_drawn_clusters(|cluster, dice| {
+        let list = cluster.print(dice.pick(&FORMATS), dice);
+        let mut lines = Vec::from_iter(list.lines().map(str::to_owned));
+        let any = dice.below(lines.len());
+        let (line, mark) = (dice.pick(&[0, any]), dice.pick(&["**", "`", "\""]));
+        lines[line] = format!("{mark}{}{mark}", lines[line]);
+        is_right_or_named(&lines.join("\n"), cluster);
+    });
+}
+
+#[test]
+fn a_list_of_shards_that_lacks_a_port_is_refused() {
+    for_drawn_clusters(|cluster, dice| {
+        let reply = cluster.print(Format::Shards, dice);
+        assert_is_cut(&reply.replacen("port\n6379\n", "", 1));
+    });
+}
+
+#[test]
+fn a_note_that_begins_with_code_changes_no_list_of_shards() {
+    for_drawn_clusters(|cluster, dice| {
+        let reply = cluster.print(Format::Shards, dice);
+        let note = "\nonline\n`slots 5461 10922` time out\n";
+        reads_as(&reply.replacen("\nonline\n", note, 1), cluster);
+    });
+}
+
+#[test]
 fn a_list_may_be_in_one_line() {
     for_drawn_clusters(|cluster, dice| {
         reads_as(
@@ -558,8 +595,6 @@ fn a_list_of_shards_may_be_quoted_or_lose_its_marks_and_a_prefix_is_named() {
         let pairs = in_pairs(&reply, " ");
         for raw in [&reply, &pairs] {
             reads_as(&format!("> {}", raw.replace('\n', "\n> ")), cluster);
-            reads_as(&format!("`{}`", raw.replace('\n', "`\n`")), cluster);
-            reads_as(&format!("```\n{raw}\n```\n"), cluster);
         }
         assert!(lists::is_cut(&prefixed(&pairs)), "{pairs}");
         let without_quotes = in_pairs(&reply, " => ").replace("port => ", "2# port => (integer) ");

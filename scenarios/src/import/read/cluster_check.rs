@@ -12,6 +12,8 @@ use super::pasted;
 
 const HINT: &str = "use the complete output of redis-cli --cluster check, or of CLUSTER NODES";
 
+const HEAD_BEFORE_SLOTS: &str = "a line with M: or S: before the slots";
+
 const WHOLE_HEAD: &str = "M: or S: and a whole node id";
 
 /// At the end of a line, these are more likely the start of a port.
@@ -55,11 +57,14 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
             damaged.get_or_insert_with(|| role.wrong("node", WHOLE_HEAD));
         } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("slots:")) {
             if unfinished.is_none() {
-                return Err(line[at].wrong("node", "a line with M: or S: before the slots"));
+                return Err(line[at].wrong("node", HEAD_BEFORE_SLOTS));
             }
             node.slots = Arc::new(slots(&line[at..])?);
             unfinished = unfinished.filter(|_| node.flags.contains(NodeFlags::REPLICA));
             read_flags(&line, &mut node.flags);
+        } else if let (Some(at), Some(_)) = (starts("slots:"), starts("slots)")) {
+            // Prose above the first node has no count of slots.
+            damaged.get_or_insert_with(|| line[at].wrong("node", HEAD_BEFORE_SLOTS));
         } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("replicates")) {
             unfinished = None;
             let master = line.get(at + 1).copied().unwrap_or(line[at]);

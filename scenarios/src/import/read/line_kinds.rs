@@ -26,11 +26,10 @@ pub(crate) struct Lines(Vec<(Kind, String)>);
 
 impl Lines {
     pub(crate) fn of(text: &str) -> Self {
-        // People put the lines that matter in bold.
-        let plain = pasted::plain(text).replace("**", "");
+        let plain = pasted::without_bold(&pasted::plain(text));
         let context = Context::of(&plain);
         let lines = plain.lines().map(|line| {
-            let bare = pasted::unquoted(line);
+            let bare = bare(line);
             match kind(bare, &context) {
                 kind @ (Kind::Field | Kind::Directive | Kind::Look) => (kind, bare.to_owned()),
                 kind @ (Kind::Node | Kind::Other) => (kind, line.to_owned()),
@@ -77,6 +76,11 @@ impl Lines {
     }
 }
 
+/// A line that says what it is may be marked as code.
+fn bare(line: &str) -> &str {
+    pasted::unquoted(line).trim_matches([' ', '`'])
+}
+
 /// What the whole text says about its lines.
 struct Context<'a> {
     /// The ids of the nodes that have a whole line.
@@ -86,7 +90,7 @@ struct Context<'a> {
 
 impl<'a> Context<'a> {
     fn of(text: &'a str) -> Self {
-        let whole_lines = text.lines().filter(|line| has_link_state(line));
+        let whole_lines = text.lines().map(bare).filter(|line| has_link_state(line));
         Self {
             listed: whole_lines.filter_map(pasted::first_id).collect(),
             has_shard_pairs: shards::has_pairs(text),

@@ -76,7 +76,7 @@ fn without_cells(line: &str) -> String {
     plain
 }
 
-/// Replaces colour codes and unusual spaces by simple spaces.
+/// Replaces colour codes, the fences of Markdown and unusual spaces by simple spaces.
 pub(crate) fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for (part, is_code) in AnsiCodeIterator::new(text) {
@@ -89,13 +89,18 @@ pub(crate) fn plain(text: &str) -> String {
             }
         }
     }
-    plain
+    // In a chat, a fence touches the first and the last word.
+    plain.replace("```", "   ")
+}
+
+/// People put what matters in bold. Unlike [`plain`], this moves the text after it.
+pub(crate) fn without_bold(text: &str) -> String {
+    text.replace("**", "")
 }
 
 /// Mails and chats quote lines.
 pub(crate) fn unquoted(line: &str) -> &str {
-    line.trim_start_matches([' ', '>', '`'])
-        .trim_end_matches([' ', '`'])
+    line.trim_start_matches([' ', '>'])
 }
 
 pub(crate) fn without_final_signs(text: &str) -> &str {

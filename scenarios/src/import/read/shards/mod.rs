@@ -45,7 +45,7 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
         let span = text
             .rfind(&word)
             .map_or(0..0, |start| start..start + word.len());
-        let problem = "the list is cut here, or this node lacks its id or its role".to_owned();
+        let problem = "the list is cut here, or this node lacks its id, port or role".to_owned();
         return Err(lists::damage(text, span, "node", problem));
     }
     let mut nodes = Vec::new();
@@ -218,7 +218,7 @@ impl Reader {
         Some(rest)
     }
 
-    /// `None` if the node lacks its role or its end.
+    /// `None` if the node lacks its role, its port or its end. A server omits the port only if it has no address either.
     fn fields<'a>(&mut self, id: NodeId, words: Words<'a>) -> Option<(SavedNode, Words<'a>)> {
         let rest = after_node(words)?;
         let mut node = node(id);
@@ -234,7 +234,8 @@ impl Reader {
         let has_role = node
             .flags
             .intersects(NodeFlags::MASTER | NodeFlags::REPLICA);
-        has_role.then_some((node, rest))
+        let lacks_port = node.address.ip.is_some() && node.address.port == 0;
+        (has_role && !lacks_port).then_some((node, rest))
     }
 
     /// That of a shard, or of a node that is cut. At the end of a reply, only the shards before tell which.

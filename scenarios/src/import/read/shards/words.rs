@@ -50,7 +50,7 @@ fn flatten(value: &Value, words: &mut Vec<String>) {
 
 /// The cells of `redis-cli --csv`, as one line. A line break can be anywhere in them.
 fn csv_line(text: &str) -> Option<String> {
-    let joined = String::from_iter(text.lines().map(str::trim));
+    let joined = String::from_iter(text.lines().map(pasted::unquoted).map(str::trim));
     let (_, after_key) = joined.split_once("\"slots\",")?;
     // JSON has a bracket here.
     let is_csv =
@@ -59,13 +59,17 @@ fn csv_line(text: &str) -> Option<String> {
 }
 
 fn printed_words(text: &str) -> Vec<String> {
-    let plain = pasted::plain(text);
+    let plain = pasted::without_bold(&pasted::plain(text));
     let csv = csv_line(&plain);
     let mut words = Vec::new();
     // A line break can stand between a mark and its item.
     let mut previous = "";
     for line in csv.as_deref().unwrap_or(&plain).lines() {
-        let line: Vec<&str> = pasted::unquoted(line).split_whitespace().collect();
+        let mut line: Vec<&str> = pasted::unquoted(line).split_whitespace().collect();
+        // Code in a longer line is more likely part of a note.
+        if let [word] = &mut line[..] {
+            *word = word.trim_matches('`');
+        }
         match marked_items(previous, &line) {
             Some(mut items) => words.append(&mut items),
             None => add_unmarked(&line, &mut words),
