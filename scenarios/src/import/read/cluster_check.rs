@@ -35,7 +35,7 @@ struct Word<'a> {
 /// [`NodesConfError`] with the position of an invalid address or slot.
 pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
     let mut nodes: Vec<SavedNode> = Vec::new();
-    let plain = pasted::plain(text);
+    let plain = pasted::without_fences(text);
     // The first word of a node whose slots or master have not come yet.
     let mut unfinished = None;
     let mut damaged = None;
@@ -88,7 +88,7 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
 
 /// Replaces its lines with node ids by spaces, for a text that also has `CLUSTER NODES`. That list shows more.
 pub(super) fn without_ids(text: &str) -> String {
-    let mut plain = pasted::plain(text);
+    let mut plain = pasted::without_fences(text);
     let has_id = |line: &Vec<Word<'_>>| {
         head(line).is_some() || line.iter().any(|word| word.text == "replicates")
     };

@@ -24,7 +24,7 @@ pub(crate) struct OpenSlots {
 impl CheckWarnings {
     /// Of several checks, the last one counts. `--cluster fix` prints the same warnings, and then closes the slots.
     pub(crate) fn in_text(text: &str) -> Self {
-        let plain = pasted::plain(text);
+        let plain = pasted::without_fences(text);
         let last = plain
             .rsplit("Performing Cluster Check")
             .next()

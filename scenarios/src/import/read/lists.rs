@@ -66,8 +66,8 @@ pub(crate) fn nodes(
         return Err(ImportError::Configuration);
     }
     if is_state_file {
-        let state =
-            SavedState::parse(pasted::plain(&words).as_bytes())?.ok_or(ImportError::Empty)?;
+        let state = SavedState::parse(pasted::without_fences(&words).as_bytes())?
+            .ok_or(ImportError::Empty)?;
         return Ok(NodeList::new(state.nodes, Vec::new(), true));
     }
     // An error must not repeat a password, and a password can look like a damaged id.

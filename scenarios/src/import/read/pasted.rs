@@ -14,7 +14,7 @@ const DAMAGED_ID_LENGTH: usize = 20;
 /// Replaces everything but the lines of nodes by spaces: prompts, commands, colours, quotes, line
 /// numbers, and other output. The result has the length of `text`.
 pub(crate) fn only_nodes(text: &str) -> String {
-    let plain = plain(text);
+    let plain = without_fences(text);
     // In a quoted reply, each line end is written as `\n`.
     let plain = plain.replace("\\r\\n", "   \n").replace("\\n", " \n");
     let plain = with_line_ends(&plain);
@@ -76,7 +76,7 @@ fn without_cells(line: &str) -> String {
     plain
 }
 
-/// Replaces colour codes, the fences of Markdown and unusual spaces by simple spaces.
+/// Replaces colour codes and unusual spaces by simple spaces.
 pub(crate) fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for (part, is_code) in AnsiCodeIterator::new(text) {
@@ -89,13 +89,17 @@ pub(crate) fn plain(text: &str) -> String {
             }
         }
     }
-    // In a chat, a fence touches the first and the last word.
-    plain.replace("```", "   ")
+    plain
 }
 
-/// People put what matters in bold. Unlike [`plain`], this moves the text after it.
-pub(crate) fn without_bold(text: &str) -> String {
-    text.replace("**", "")
+/// Like [`plain`], for a list of nodes. In a chat, the fences of Markdown touch its first and its last word.
+pub(crate) fn without_fences(text: &str) -> String {
+    plain(text).replace("```", "   ")
+}
+
+/// Like [`without_fences`], and without the marks of bold. This moves the text after them.
+pub(crate) fn without_markdown(text: &str) -> String {
+    without_fences(text).replace("**", "")
 }
 
 /// Mails and chats quote lines.
@@ -118,7 +122,7 @@ pub(crate) fn without_cut_mark(text: &str) -> &str {
 
 /// The number of a line beside a node that has only the first digits of an id.
 pub(crate) fn stray_line(text: &str) -> Option<usize> {
-    let plain = plain(text);
+    let plain = without_fences(text);
     let has_node = |line: &str| id_start(line).is_some();
     let is_stray = |line: &str| {
         let digits = without_cut_mark(line.trim());

@@ -19,7 +19,7 @@ const MASTER_FIELD: usize = 3;
 
 /// `None` if no id is short, if one can mean two nodes, or if the list has other damage too.
 pub(crate) fn parse(text: &str) -> Option<NodeList> {
-    let plain = pasted::plain(text);
+    let plain = pasted::without_fences(text);
     let ids = ids(&plain)?;
     let mut completed = String::new();
     for line in plain.lines() {

@@ -166,6 +166,15 @@ fn a_file_with_an_old_password_changes_the_next_start() {
 }
 
 #[test]
+fn a_password_may_look_like_markdown() {
+    for password in ["hun```ter", "hun**ter"] {
+        let replies = passwords("hunter2", "hunter2").replace("hunter2", password);
+        let file = format!("requirepass {password}\nmasterauth {password}");
+        assert_eq!(value(&[&replies, &file], "next-start.requirepass"), "-");
+    }
+}
+
+#[test]
 fn a_command_line_overrides_the_file() {
     let unit = "[Service]\nExecStart=/usr/bin/redis-server /etc/redis.conf \\\n  --appendonly no --daemonize no\n";
     assert_eq!(

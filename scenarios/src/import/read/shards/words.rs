@@ -59,7 +59,7 @@ fn csv_line(text: &str) -> Option<String> {
 }
 
 fn printed_words(text: &str) -> Vec<String> {
-    let plain = pasted::without_bold(&pasted::plain(text));
+    let plain = pasted::without_markdown(text);
     let csv = csv_line(&plain);
     let mut words = Vec::new();
     // A line break can stand between a mark and its item.
