@@ -34,49 +34,17 @@ struct Word<'a> {
 /// # Errors
 /// [`NodesConfError`] with the position of an invalid address or slot.
 pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError> {
-    let mut nodes: Vec<SavedNode> = Vec::new();
     let plain = pasted::without_fences(text);
-    // The first word of a node whose slots or master have not come yet.
-    let mut unfinished = None;
-    let mut damaged = None;
-    let mut previous_role: Option<Word<'_>> = None;
+    let mut reader = Reader::default();
     for line in lines(&plain).filter(|line| !line.is_empty()) {
-        // A prompt or a quotation mark may come before the first word.
-        let starts = |start: &str| line.iter().position(|word| word.text.starts_with(start));
-        // Prose can have `M:` or `S:` too, but no slots in its next line.
-        if let (Some(role), Some(_)) = (previous_role, starts("slots:")) {
-            return Err(role.wrong("node", WHOLE_HEAD));
-        }
-        previous_role = role_without_id(&line);
-        if let Some((role, id)) = head(&line) {
-            let node = node(role, id, line.get(role + 2), nodes.len() as u64 + 1, &line)?;
-            check_complete(unfinished.replace(line[role]))?;
-            nodes.push(node);
-        } else if let Some(role) = damaged_head(&line) {
-            // Otherwise the next lines would change the node before it.
-            damaged.get_or_insert_with(|| role.wrong("node", WHOLE_HEAD));
-        } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("slots:")) {
-            if unfinished.is_none() {
-                return Err(line[at].wrong("node", HEAD_BEFORE_SLOTS));
-            }
-            node.slots = Arc::new(slots(&line[at..])?);
-            unfinished = unfinished.filter(|_| node.flags.contains(NodeFlags::REPLICA));
-            read_flags(&line, &mut node.flags);
-        } else if let (Some(at), Some(_)) = (starts("slots:"), starts("slots)")) {
-            // Prose above the first node has no count of slots.
-            damaged.get_or_insert_with(|| line[at].wrong("node", HEAD_BEFORE_SLOTS));
-        } else if let (Some(node), Some(at)) = (nodes.last_mut(), starts("replicates")) {
-            unfinished = None;
-            let master = line.get(at + 1).copied().unwrap_or(line[at]);
-            let id = NodeId::from_hex(master.text.as_bytes());
-            node.replica_of = Some(id.map_err(|_| master.wrong("master", "the id of a node"))?);
-        }
+        reader.read(&line)?;
     }
+    let nodes = reader.nodes;
     let is_check = !nodes.is_empty() || plain.contains("slots:[");
-    if let Some(error) = damaged.filter(|_| is_check) {
+    if let Some(error) = reader.damaged.filter(|_| is_check) {
         return Err(error);
     }
-    check_complete(unfinished)?;
+    check_complete(reader.unfinished)?;
     if !nodes.is_empty() && !plain.contains("agree about") {
         let counts = replica_counts(&nodes);
         let owned: usize = nodes.iter().map(|node| node.slots.iter().count()).sum();
@@ -84,6 +52,71 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
         lines(&plain).try_for_each(|line| check_replicas(&line, &counts, lacks_slots))?;
     }
     Ok(Some(nodes).filter(|nodes| !nodes.is_empty()))
+}
+
+#[derive(Default)]
+struct Reader<'a> {
+    nodes: Vec<SavedNode>,
+    /// The first word of a node whose slots or master have not come yet.
+    unfinished: Option<Word<'a>>,
+    /// The `M:` or `S:` of the last line, if no id followed. Prose can have that too, but no slots in its next line.
+    role_without_id: Option<Word<'a>>,
+    /// It counts only if the text turns out to be a check.
+    damaged: Option<NodesConfError>,
+}
+
+impl<'a> Reader<'a> {
+    fn read(&mut self, line: &[Word<'a>]) -> Result<(), NodesConfError> {
+        let slots_at = word_position(line, "slots:");
+        if let (Some(role), Some(_)) = (self.role_without_id.take(), slots_at) {
+            return Err(role.wrong("node", WHOLE_HEAD));
+        }
+        if let Some((role, id)) = head(line) {
+            let epoch = self.nodes.len() as u64 + 1;
+            let node = node(role, id, line.get(role + 2), epoch, line)?;
+            self.nodes.push(node);
+            return check_complete(self.unfinished.replace(line[role]));
+        }
+        self.role_without_id = role_position(line).map(|at| line[at]);
+        if let Some(role) = damaged_head(line) {
+            // Otherwise the next lines would change the node before it.
+            self.add_damage(role, WHOLE_HEAD);
+        } else if let Some(at) = slots_at {
+            self.read_slots(&line[at..])?;
+        } else if let Some(at) = word_position(line, "replicates")
+            && let Some(node) = self.nodes.last_mut()
+        {
+            self.unfinished = None;
+            let master = line.get(at + 1).copied().unwrap_or(line[at]);
+            let id = NodeId::from_hex(master.text.as_bytes());
+            node.replica_of = Some(id.map_err(|_| master.wrong("master", "the id of a node"))?);
+        }
+        Ok(())
+    }
+
+    fn read_slots(&mut self, words: &[Word<'a>]) -> Result<(), NodesConfError> {
+        // Prose above the first node has no count of slots.
+        let is_prose = self.nodes.is_empty() && word_position(words, "slots)").is_none();
+        if let Some(node) = self.unfinished.and(self.nodes.last_mut()) {
+            node.slots = Arc::new(slots(words)?);
+            read_flags(words, &mut node.flags);
+            self.unfinished
+                .take_if(|_| node.flags.contains(NodeFlags::MASTER));
+        } else if !is_prose {
+            self.add_damage(words[0], HEAD_BEFORE_SLOTS);
+        }
+        Ok(())
+    }
+
+    fn add_damage(&mut self, word: Word<'_>, expected: &str) {
+        self.damaged
+            .get_or_insert_with(|| word.wrong("node", expected));
+    }
+}
+
+/// A prompt or a quotation mark may come before the first word of a line.
+fn word_position(line: &[Word<'_>], start: &str) -> Option<usize> {
+    line.iter().position(|word| word.text.starts_with(start))
 }
 
 /// Replaces its lines with node ids by spaces, for a text that also has `CLUSTER NODES`. That list shows more.
@@ -194,11 +227,6 @@ fn head(line: &[Word<'_>]) -> Option<(usize, NodeId)> {
     let role = role_position(line)?;
     let id = NodeId::from_hex(line.get(role + 1)?.text.as_bytes()).ok()?;
     Some((role, id))
-}
-
-fn role_without_id<'a>(line: &[Word<'a>]) -> Option<Word<'a>> {
-    let role = line[role_position(line)?];
-    head(line).is_none().then_some(role)
 }
 
 fn role_position(line: &[Word<'_>]) -> Option<usize> {
