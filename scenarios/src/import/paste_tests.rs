@@ -278,11 +278,23 @@ fn a_list_of_shards_that_lacks_a_port_is_refused() {
 }
 
 #[test]
-fn a_note_that_begins_with_code_changes_no_list_of_shards() {
+fn a_note_that_begins_with_code_or_bold_changes_no_list_of_shards() {
     for_drawn_clusters(|cluster, dice| {
         let reply = cluster.print(Format::Shards, dice);
-        let note = "\nonline\n`slots 5461 10922` time out\n";
-        reads_as(&reply.replacen("\nonline\n", note, 1), cluster);
+        let mark = dice.pick(&["`", "**"]);
+        let start = dice.pick(&["slots 5461 10922", "port 7777", "slots", "id"]);
+        let before = dice.pick(&["\nonline\n", "\nmaster\n"]);
+        let note = format!("{before}{mark}{start}{mark} time out\n");
+        reads_as(&reply.replacen(before, &note, 1), cluster);
+    });
+}
+
+#[test]
+fn a_note_about_slots_between_two_nodes_invents_no_shard() {
+    for_drawn_clusters(|cluster, dice| {
+        let reply = cluster.print(Format::Shards, dice);
+        let note = "\nonline\nslots 5461 10922 time out\n";
+        is_right_or_named(&reply.replacen("\nonline\n", note, 1), cluster);
     });
 }
 
@@ -595,6 +607,8 @@ fn a_list_of_shards_may_be_quoted_or_lose_its_marks_and_a_prefix_is_named() {
         let pairs = in_pairs(&reply, " ");
         for raw in [&reply, &pairs] {
             reads_as(&format!("> {}", raw.replace('\n', "\n> ")), cluster);
+            reads_as(&format!("`{}`", raw.replace('\n', "`\n`")), cluster);
+            reads_as(&format!("```\n{raw}\n```\n"), cluster);
         }
         assert!(lists::is_cut(&prefixed(&pairs)), "{pairs}");
         let without_quotes = in_pairs(&reply, " => ").replace("port => ", "2# port => (integer) ");

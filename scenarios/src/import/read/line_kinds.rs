@@ -26,7 +26,7 @@ pub(crate) struct Lines(Vec<(Kind, String)>);
 
 impl Lines {
     pub(crate) fn of(text: &str) -> Self {
-        let plain = pasted::without_markdown(text);
+        let plain = pasted::without_bold(&pasted::without_fences(text));
         let context = Context::of(&plain);
         let lines = plain.lines().map(|line| {
             let bare = bare(line);

@@ -11,6 +11,8 @@ const ID_LENGTH: usize = 40;
 /// A line with so many hexadecimal digits in a row probably contains a damaged id.
 const DAMAGED_ID_LENGTH: usize = 20;
 
+const BOLD: &str = "**";
+
 /// Replaces everything but the lines of nodes by spaces: prompts, commands, colours, quotes, line
 /// numbers, and other output. The result has the length of `text`.
 pub(crate) fn only_nodes(text: &str) -> String {
@@ -92,14 +94,32 @@ pub(crate) fn plain(text: &str) -> String {
     plain
 }
 
-/// Like [`plain`], for a list of nodes. In a chat, the fences of Markdown touch its first and its last word.
+/// Like [`plain`], for a text from a chat. There, the fences of Markdown touch the first and the last word.
 pub(crate) fn without_fences(text: &str) -> String {
     plain(text).replace("```", "   ")
 }
 
-/// Like [`without_fences`], and without the marks of bold. This moves the text after them.
-pub(crate) fn without_markdown(text: &str) -> String {
-    without_fences(text).replace("**", "")
+/// People put what matters in bold. Unlike [`plain`], this moves the text after it.
+pub(crate) fn without_bold(mut text: &str) -> String {
+    let mut result = String::with_capacity(text.len());
+    while let Some([before, bold, after]) = split_at_bold(text) {
+        result.extend([before, bold]);
+        text = after;
+    }
+    result + text
+}
+
+/// Bold encloses words. Other asterisks mask a part of an address, or belong to a password.
+fn split_at_bold(text: &str) -> Option<[&str; 3]> {
+    let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '.';
+    let before = |mark: usize| &text[..mark];
+    let after = |mark: usize| &text[mark + BOLD.len()..];
+    let mut marks = text.match_indices(BOLD).map(|(mark, _)| mark);
+    let start = marks.find(|&mark| {
+        !before(mark).ends_with(is_of_word) && !after(mark).starts_with(['.', '*', '\n'])
+    })?;
+    let end = marks.find(|&mark| !after(mark).starts_with(char::is_alphanumeric))?;
+    Some([before(start), &text[start + BOLD.len()..end], after(end)])
 }
 
 /// Mails and chats quote lines.
@@ -252,6 +272,28 @@ mod tests {
             "10.0.0.1:6379> CLUSTER FORGET ffffffffffffffffffffffffffffffffffffffff\nOK\n",
             "",
         );
+    }
+
+    #[test]
+    fn only_asterisks_around_words_are_bold() {
+        for (marked, plain) in [
+            ("role:**slave**, **a b**.", "role:slave, a b."),
+            ("10.0.0.1:**7001**@17001", "10.0.0.1:7001@17001"),
+            ("**one\ntwo**", "one\ntwo"),
+        ] {
+            assert_eq!(without_bold(marked), plain);
+        }
+        for word in [
+            "10.1**.2**.1",
+            "10.**.**.1",
+            "**.**.0.**",
+            "***.***.0.1",
+            "73**",
+            "hun**ter",
+        ] {
+            let twice = format!("{word}\n{word}\n");
+            assert_eq!(without_bold(&twice), twice);
+        }
     }
 
     #[test]

@@ -55,10 +55,10 @@ proptest! {
     fn the_order_of_a_paste_and_its_prose_change_nothing(
         parts in Just(parts()).prop_shuffle(),
         between in proptest::collection::vec(prose(), 4),
-        line_end in proptest::sample::select(vec!["\n", "\r\n", "\n> ", "\n\n", "**\n**"]),
+        (start, line_end) in proptest::sample::select(vec![("", "\n"), ("", "\r\n"), ("", "\n> "), ("", "\n\n"), ("**", "**\n**")]),
     ) {
         let text: String = parts.iter().zip(between).map(|(part, prose)| format!("{part}{prose}\n")).collect();
-        let Sorted { cluster, used, left_out } = sorted(&text.replace('\n', line_end));
+        let Sorted { cluster, used, left_out } = sorted(&(start.to_owned() + &text.replace('\n', line_end)));
         prop_assert_eq!(&used[0].1, &[Part::List, Part::ClusterInfo, Part::Info, Part::Settings]);
         prop_assert!(left_out.is_empty() && cluster.doubts.is_empty());
         prop_assert_eq!(cluster.nodes.len(), 6);
@@ -200,4 +200,15 @@ fn nofailover_in_a_check_is_no_failure() {
         known.nodes[0].flags,
         NodeFlags::REPLICA | NodeFlags::NOFAILOVER
     );
+}
+
+#[test]
+fn a_password_keeps_its_asterisks() {
+    let read = |password: &str| {
+        let reply = format!("appendonly\nyes\nrequirepass\n{password}\nmasterauth\n{password}\n");
+        let cluster = sorted(&(list(&[]) + &reply)).cluster;
+        cluster.running("requirepass").value().map(str::to_owned)
+    };
+    assert_ne!(read("hun**ter"), read("hunter"));
+    assert_eq!(read("**hunter**"), read("hunter"));
 }

@@ -194,8 +194,12 @@ impl Reader {
         let pairs = numbers.as_chunks().0.iter();
         let ranges = pairs.filter(|[first, last]| first <= last);
         let ranges = Vec::from_iter(ranges.map(|&[first, last]| SlotRange { first, last }));
+        let first_word = numbers.first().map_or("slots".to_owned(), u16::to_string);
+        if !rest.starts_with(&["nodes"]) {
+            self.cut(&first_word);
+        }
         self.shards.push(Shard {
-            first_word: numbers.first().map_or("slots".to_owned(), u16::to_string),
+            first_word,
             slots: ranges.iter().collect(),
             nodes: Vec::new(),
         });

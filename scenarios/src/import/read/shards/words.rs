@@ -59,17 +59,14 @@ fn csv_line(text: &str) -> Option<String> {
 }
 
 fn printed_words(text: &str) -> Vec<String> {
-    let plain = pasted::without_markdown(text);
+    let plain = pasted::without_fences(text);
+    let plain = String::from_iter(plain.split_inclusive('\n').map(without_emphasis));
     let csv = csv_line(&plain);
     let mut words = Vec::new();
     // A line break can stand between a mark and its item.
     let mut previous = "";
     for line in csv.as_deref().unwrap_or(&plain).lines() {
-        let mut line: Vec<&str> = pasted::unquoted(line).split_whitespace().collect();
-        // Code in a longer line is more likely part of a note.
-        if let [word] = &mut line[..] {
-            *word = word.trim_matches('`');
-        }
+        let line: Vec<&str> = pasted::unquoted(line).split_whitespace().collect();
         match marked_items(previous, &line) {
             Some(mut items) => words.append(&mut items),
             None => add_unmarked(&line, &mut words),
@@ -77,6 +74,18 @@ fn printed_words(text: &str) -> Vec<String> {
         previous = line.last().unwrap_or(&previous);
     }
     words.into_iter().map(str::to_owned).collect()
+}
+
+/// An item ends its line. Bold or code with more words after it is part of a note, and its marks tell it from a key.
+fn without_emphasis(line: &str) -> String {
+    if line
+        .trim_end_matches([' ', '\n', '"'])
+        .ends_with(['*', '`'])
+    {
+        pasted::without_bold(line).replace('`', "")
+    } else {
+        line.to_owned()
+    }
 }
 
 /// `None` unless the first word in quotes or of a type has its mark. Markdown removes the numbers, and a spreadsheet the quotes.
