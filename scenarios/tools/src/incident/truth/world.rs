@@ -23,7 +23,7 @@ pub(super) struct World {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct State {
     pub(super) master: Option<usize>,
-    /// Whether it calls itself a master, and no replica has replaced it.
+    /// Whether it calls itself a master, and no replica has replaced it, or that replica sees it with slots again.
     pub(super) leads: bool,
     pub(super) has_slots: bool,
     /// Whether it would execute a write, and reaches most masters.
@@ -57,15 +57,15 @@ impl World {
             end_ms: 0,
         };
         let mut model = ClusterModel::new(&trace.header);
-        let mut is_deposed = vec![false; count];
+        let mut successors = vec![None; count];
         for instant in trace.records.chunk_by(|one, next| one.at_us == next.at_us) {
             world.end_ms = instant[0].at_us as i64 / 1000;
             for record in instant {
-                world.observe(&record.event, &model, &mut is_deposed);
+                world.observe(&record.event, &model, &mut successors);
                 model.apply(record);
             }
-            for (node, is_deposed) in is_deposed.iter_mut().enumerate() {
-                let state = state(&model, node as NodeNumber, is_deposed);
+            for (node, successor) in successors.iter_mut().enumerate() {
+                let state = state(&model, node as NodeNumber, successor);
                 if world.states[node].last().is_some_and(|it| it.1 != state) {
                     world.states[node].push((world.end_ms, state));
                 }
@@ -74,7 +74,12 @@ impl World {
         world
     }
 
-    fn observe(&mut self, event: &Event, model: &ClusterModel<'_>, is_deposed: &mut [bool]) {
+    fn observe(
+        &mut self,
+        event: &Event,
+        model: &ClusterModel<'_>,
+        successors: &mut [Option<NodeNumber>],
+    ) {
         match event {
             Event::Logged { node, line } => {
                 // Damage expects a line to begin with its process id.
@@ -102,9 +107,9 @@ impl World {
                     .get(master)
                     .copied()
                     .or(followed)
-                    .filter(|it| *it < is_deposed.len())
+                    .filter(|it| *it < successors.len())
                 {
-                    (is_deposed[old], is_deposed[new]) = (true, false);
+                    (successors[old], successors[new]) = (Some(*node), None);
                     self.promotions.push(Promotion {
                         at_ms: self.end_ms,
                         old,
@@ -148,13 +153,20 @@ impl World {
     }
 }
 
-fn state(model: &ClusterModel<'_>, node: NodeNumber, is_deposed: &mut bool) -> State {
+/// A replaced master keeps a slot that it had just imported, and wins all back if its config epoch is higher.
+fn has_slots_again(model: &ClusterModel<'_>, old: NodeNumber, successor: NodeNumber) -> bool {
+    let seen = model.node(successor).unwrap();
+    let masters = seen.view.voting_masters();
+    masters.contains(&old) && (masters.contains(&successor) || seen.replica_of == Some(old))
+}
+
+fn state(model: &ClusterModel<'_>, node: NodeNumber, successor: &mut Option<NodeNumber>) -> State {
     let own = model.node(node).unwrap();
-    *is_deposed &= own.replica_of.is_none();
+    successor.take_if(|it| own.replica_of.is_some() || has_slots_again(model, node, *it));
     let mut others = model.nodes().filter(|it| it.0 != node);
     State {
         master: own.replica_of.map(usize::from),
-        leads: own.replica_of.is_none() && !*is_deposed,
+        leads: own.replica_of.is_none() && successor.is_none(),
         has_slots: own.view.voting_masters().contains(&node),
         serves: model.accepts_writes(node),
         is_marked: others.any(|it| it.1.view.peer(node).failed),
