@@ -12,3 +12,4 @@ mod incidents;
 mod last_moment;
 mod log_diagnostics;
 mod messages;
+mod outage_bounds;

@@ -11,7 +11,7 @@ use super::nodes::{Nodes, Who};
 use super::outages::{self, Down, Episode};
 use super::real_names::Names;
 use super::saves_and_syncs::{self, Notable};
-use super::{clock_offsets, node_ids_of_logs};
+use super::{clock_offsets, node_ids_of_logs, unseen_elections};
 use crate::incident::read::knowledge::Knowledge;
 use crate::incident::read::{Input, Stream, log_names};
 
@@ -61,9 +61,10 @@ impl Analysis {
         let clues = lines_about_nodes::collect(&nodes, &terms)
             .into_iter()
             .enumerate();
-        let absences: Vec<Absence> = clues
+        let mut absences: Vec<Absence> = clues
             .flat_map(|(who, clues)| node_absences::find(&nodes, who, &clues))
             .collect();
+        unseen_elections::lower_ranks(&mut absences, &nodes);
         let timeout = Timeout::new(known, &nodes, &absences);
         Self {
             episodes: outages::episodes(&nodes, &absences, timeout.ms()),

@@ -17,3 +17,4 @@ pub(super) mod outages;
 pub(super) mod real_names;
 pub(super) mod saves_and_syncs;
 pub(crate) mod stalls;
+mod unseen_elections;

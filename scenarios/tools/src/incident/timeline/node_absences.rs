@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use redrill_node::FailCleared;
 use redrill_sim::server_lines::words::Said;
 
+use super::clock_offsets::MESSAGE_MS;
 use super::lines_about_nodes::Clue;
 use super::nodes::{Node, Nodes, Sign, Who};
 use crate::incident::read::Role;
@@ -209,6 +210,7 @@ impl Finder {
             Clue::VotedAgainst => self.note(sign, clue, Rank::Unknown),
             Clue::Covered if !self.markers.contains(&sign.who) => {}
             Clue::Covered | Clue::Contested { .. } => self.note(sign, clue, Rank::MasterWithSlots),
+            Clue::Serves if self.has_just_refused(sign) => self.standing = Standing::Master,
             Clue::Answers | Clue::Serves => self.answers(sign, clue),
             Clue::Cleared(why) => self.cleared(sign, why),
             Clue::Replaced(by) => self.replaced(sign, by),
@@ -297,6 +299,13 @@ impl Finder {
         if let Some(open) = self.open.as_mut().filter(|_| stops_cluster) {
             open.rank = Rank::MasterWithSlots;
         }
+    }
+
+    /// A process cannot start and serve that soon. So it served first, and only the clocks of two logs say otherwise.
+    fn has_just_refused(&self, sign: Sign) -> bool {
+        let refusal = (self.open.as_ref())
+            .and_then(|open| open.find(|it| matches!(it, Clue::Refuses { .. })));
+        refusal.is_some_and(|it| sign.at_ms() - it.at_ms() <= MESSAGE_MS)
     }
 
     fn answers(&mut self, sign: Sign, clue: Clue) {

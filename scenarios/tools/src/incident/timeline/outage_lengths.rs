@@ -162,11 +162,28 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
         }
         // Another node may have served its slots long before it started again.
         Some(End::Replaced { .. }) | None => {
-            let covered = absence.find(|it| it == Clue::Covered);
-            all.retain(|it| covered.is_none_or(|covered| it.from.at_ms() <= covered.at_ms()));
+            let covered_ms = absence.find(|it| it == Clue::Covered).map(|it| it.at_ms());
+            let over_ms = covered_ms
+                .into_iter()
+                .chain(promotions_ms(absence, nodes))
+                .min();
+            all.retain(|it| over_ms.is_none_or(|ms| it.from.at_ms() <= ms));
         }
     }
     all
+}
+
+/// When replicas that it had refused first wrote as masters. The lines of their promotions may be cut or left out.
+fn promotions_ms(absence: &Absence, nodes: &Nodes) -> impl Iterator<Item = i64> {
+    absence.clues.iter().filter_map(|(_, clue)| {
+        let Clue::Refuses { until } = clue else {
+            return None;
+        };
+        let replica = &nodes[until.who];
+        let later = replica.within(until.at_ms(), i64::MAX).iter();
+        let first = later.take(MOST_LINES).find(|it| replica.is_master_in(it))?;
+        Some(first.at_ms)
+    })
 }
 
 /// A process that has ended does not serve until the next one has started and has waited for the cluster.

@@ -1,0 +1,70 @@
+//! A replica that wins an election while it is marked FAIL has its mark cleared like a master that was down.
+//!
+//! So that line alone proves no outage if slots have meanwhile gone to a node that no log names.
+
+use redrill_node::FailCleared;
+use redrill_sim::server_lines::words::Said;
+use tiny_sort::stable::sort_by_key;
+
+use super::lines_about_nodes::{AT_ONCE_MS, Clue};
+use super::node_absences::{Absence, End, Rank};
+use super::nodes::{Nodes, Who};
+
+/// The slots of a master went to an unnamed node at some time between these.
+#[derive(Clone, Copy)]
+struct Handover {
+    from_ms: i64,
+    to_ms: i64,
+}
+
+/// Takes the rank from each node that may have been the winner.
+pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes) {
+    let mut handovers = Vec::from_iter(absences.iter().filter_map(Handover::of));
+    sort_by_key(&mut handovers, |it| it.to_ms);
+    for absence in absences.iter_mut().filter(|it| has_only_marks(it, nodes)) {
+        let first = handovers.partition_point(|it| it.to_ms < absence.first().at_ms());
+        let cleared_ms = absence.over_ms() + AT_ONCE_MS;
+        let mut meanwhile = handovers[first..]
+            .iter()
+            .take_while(|it| it.to_ms <= cleared_ms);
+        if meanwhile.any(|it| !it.has_other_candidate(absence.who, nodes)) {
+            absence.rank = Rank::Unknown;
+        }
+    }
+}
+
+/// Whether nothing but the end of its mark shows that it was a master.
+fn has_only_marks(absence: &Absence, nodes: &Nodes) -> bool {
+    const MARKED: Clue = Clue::Marked {
+        stops_cluster: false,
+    };
+    const CLEARED: Clue = Clue::Cleared(FailCleared::NobodyServesItsSlots);
+    nodes[absence.who].lines.is_empty()
+        && absence.find(|it| it == CLEARED).is_some()
+        && absence.find(|it| it != MARKED && it != CLEARED).is_none()
+}
+
+impl Handover {
+    fn of(absence: &Absence) -> Option<Self> {
+        let covered = absence.find(|it| it == Clue::Covered);
+        let known = match absence.end {
+            Some(End::Replaced { by: None, sign }) => covered.unwrap_or(sign),
+            None => covered?,
+            Some(End::Replaced { .. } | End::Succeeded(_) | End::Returned(_)) => return None,
+        };
+        Some(Self {
+            from_ms: absence.first().at_ms(),
+            to_ms: known.at_ms(),
+        })
+    }
+
+    fn has_other_candidate(self, who: Who, nodes: &Nodes) -> bool {
+        let is_of_other = |said| match said {
+            Said::Grants { to, .. } => nodes.with_id(to) != Some(who),
+            said => said == Said::Wins,
+        };
+        !nodes
+            .within(self.from_ms, self.to_ms, |it| is_of_other(it.said))
+            .is_empty()
+    }
+}
