@@ -290,6 +290,21 @@ fn a_note_that_begins_with_code_or_bold_changes_no_list_of_shards() {
 }
 
 #[test]
+fn a_value_in_bold_or_as_code_may_have_a_note_after_it() {
+    for_drawn_clusters(|cluster, dice| {
+        let reply = cluster.print(Format::Shards, dice);
+        let mut lines = Vec::from_iter(reply.lines().map(str::to_owned));
+        let key = dice.pick(&["slots", "port", "ip", "role", "health"]);
+        let value = 1 + lines.iter().position(|line| line == key).unwrap();
+        let mark = dice.pick(&["`", "**"]);
+        if !["", "nodes"].contains(&lines[value].as_str()) {
+            lines[value] = format!("{mark}{}{mark} <-- here", lines[value]);
+        }
+        reads_as(&lines.join("\n"), cluster);
+    });
+}
+
+#[test]
 fn a_note_about_slots_between_two_nodes_invents_no_shard() {
     for_drawn_clusters(|cluster, dice| {
         let reply = cluster.print(Format::Shards, dice);

@@ -111,7 +111,7 @@ pub(crate) fn without_bold(mut text: &str) -> String {
 
 /// Bold encloses words. Other asterisks mask a part of an address, or belong to a password.
 fn split_at_bold(text: &str) -> Option<[&str; 3]> {
-    let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '.';
+    let is_of_word = |letter: char| letter.is_alphanumeric() || matches!(letter, '.' | '*');
     let before = |mark: usize| &text[..mark];
     let after = |mark: usize| &text[mark + BOLD.len()..];
     let mut marks = text.match_indices(BOLD).map(|(mark, _)| mark);
@@ -280,6 +280,7 @@ mod tests {
             ("role:**slave**, **a b**.", "role:slave, a b."),
             ("10.0.0.1:**7001**@17001", "10.0.0.1:7001@17001"),
             ("**one\ntwo**", "one\ntwo"),
+            ("-a **** -p **7001**", "-a **** -p 7001"),
         ] {
             assert_eq!(without_bold(marked), plain);
         }

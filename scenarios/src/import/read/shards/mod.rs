@@ -195,7 +195,7 @@ impl Reader {
         let ranges = pairs.filter(|[first, last]| first <= last);
         let ranges = Vec::from_iter(ranges.map(|&[first, last]| SlotRange { first, last }));
         let first_word = numbers.first().map_or("slots".to_owned(), u16::to_string);
-        if !rest.starts_with(&["nodes"]) {
+        if !rest.starts_with(&["nodes"]) || !numbers.len().is_multiple_of(2) {
             self.cut(&first_word);
         }
         self.shards.push(Shard {

@@ -76,15 +76,16 @@ fn printed_words(text: &str) -> Vec<String> {
     words.into_iter().map(str::to_owned).collect()
 }
 
-/// An item ends its line. Bold or code with more words after it is part of a note, and its marks tell it from a key.
+/// A key in bold or as code, with plain words after it, begins a note. It keeps its marks, which tell it from a key of the reply.
 fn without_emphasis(line: &str) -> String {
-    if line
-        .trim_end_matches([' ', '\n', '"'])
-        .ends_with(['*', '`'])
-    {
-        pasted::without_bold(line).replace('`', "")
-    } else {
+    const MARKS: [char; 2] = ['*', '`'];
+    let text = pasted::unquoted(line).trim_end();
+    let first = text.trim_start_matches(MARKS).split([' ', '*', '`']).next();
+    let is_note = text.starts_with(MARKS) && first.is_some_and(is_key) && !text.ends_with(MARKS);
+    if is_note {
         line.to_owned()
+    } else {
+        pasted::without_bold(line).replace('`', "")
     }
 }
 
