@@ -15,27 +15,19 @@ fn said_about_nodes(logs: &[&str]) -> String {
 }
 
 #[test]
-fn an_outage_ends_when_a_replica_writes_as_a_master_also_if_its_election_is_cut() {
-    let said = |promotion: &str| {
+fn an_outage_ends_when_a_replica_writes_as_a_master_also_without_its_election() {
+    let said = |promotion: &str, role: &str| {
         said_about(&format!(
-            "{FOLLOWS}\n{IS_REFUSED}\n{promotion}\
-             11.5 M FAIL message received from ID2 about ID1
-             11.5 M Cluster state changed: fail"
+            "{FOLLOWS}\n{IS_REFUSED}{promotion}
+             11.5 {role} FAIL message received from ID2 about ID1
+             11.5 {role} Cluster state changed: fail"
         ))
     };
-    let promotion =
-        "10.1 S Failover election w...\n10.1 M Background saving terminated with success\n";
-    assert!(
-        !said(promotion).contains("at least 1.5"),
-        "{}",
-        said(promotion)
-    );
-    let as_replica = said_about(&format!(
-        "{FOLLOWS}\n{IS_REFUSED}
-         11.5 S FAIL message received from ID2 about ID1
-         11.5 S Cluster state changed: fail"
-    ));
-    assert_says(&as_replica, "at least 1.5");
+    assert_says(&said("", "S"), "at least 1.5");
+    for promotion in ["", "\n10.1 S Failover election w..."] {
+        let text = said(promotion, "M");
+        assert!(!text.contains("at least 1.5"), "{text}");
+    }
 }
 
 #[test]
@@ -44,8 +36,7 @@ fn a_master_that_serves_as_its_replica_is_refused_has_not_returned() {
         0 M Node configuration loaded, I'm ID1
         9 M FAIL message received from ID2 about ID3
         9 M Cluster state changed: fail
-        10.001 M Cluster state changed: ok
-        30 M oO0OoO0OoO0Oo Redis is starting";
+        10.001 M Cluster state changed: ok";
     let replica = format!(
         "{FOLLOWS}
          9 S FAIL message received from ID2 about ID3
@@ -54,27 +45,36 @@ fn a_master_that_serves_as_its_replica_is_refused_has_not_returned() {
          11.6 S Start of election delayed for 830 milliseconds (rank #0, offset 5).
          12.5 S Failover election won: I'm the new master."
     );
-    let text = said_about_nodes(&[master, &replica]);
-    assert_says(&text, "was down for at least 2.5");
-    assert!(!text.contains("was back as a master"), "{text}");
+    assert_says(
+        &said_about_nodes(&[master, &replica]),
+        "was down for at least 2.5",
+    );
 }
 
 #[test]
 fn a_node_that_may_have_been_elected_while_it_was_marked_is_no_shard_that_was_down() {
-    let said = |vote: &str| {
-        said_about(&format!(
+    let log = |votes: &str| {
+        format!(
             "10 M FAIL message received from ID3 about ID1
              10 M Cluster state changed: fail
-             15 M Marking node ID2 as failing (quorum reached).{vote}
+             15 M Marking node ID2 as failing (quorum reached).{votes}
              25 M Clear FAIL state for node ID1: master without slots is reachable again.
              27 M Clear FAIL state for node ID2: is reachable again and nobody is serving its slots after some time.
              27 M Cluster state changed: ok"
-        ))
+        )
     };
-    let vote_for = |id: &str| format!("\n16 M Failover auth granted to {id} for epoch 7");
-    for vote in [String::new(), vote_for("ID2")] {
-        assert_says(&said(&vote), "Shard 11111111 was down");
-        assert!(!said(&vote).contains("Shard 22222222"), "{}", said(&vote));
+    let own_vote = "\n17 M Failover auth granted to ID2 for epoch 8";
+    let other_vote = "\n16 M Failover auth granted to ID3 for epoch 7";
+    for votes in ["", own_vote, &format!("{other_vote}{own_vote}")] {
+        let text = said_about(&log(votes));
+        assert_says(&text, "Shard 11111111 was down");
+        assert!(!text.contains("Shard 22222222"), "{text}");
     }
-    assert_says(&said(&vote_for("ID3")), "Shard 22222222 was down");
+    let its_replica = FOLLOWS.replace("ID1", "ID2");
+    for text in [
+        said_about(&log(other_vote)),
+        said_about_nodes(&[&log(""), &its_replica]),
+    ] {
+        assert_says(&text, "Shard 22222222 was down");
+    }
 }

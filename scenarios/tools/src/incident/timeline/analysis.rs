@@ -64,7 +64,7 @@ impl Analysis {
         let mut absences: Vec<Absence> = clues
             .flat_map(|(who, clues)| node_absences::find(&nodes, who, &clues))
             .collect();
-        unseen_elections::lower_ranks(&mut absences, &nodes);
+        unseen_elections::lower_ranks(&mut absences, &nodes, &terms);
         let timeout = Timeout::new(known, &nodes, &absences);
         Self {
             episodes: outages::episodes(&nodes, &absences, timeout.ms()),

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use redrill_node::FailCleared;
 use redrill_sim::server_lines::words::Said;
 
-use super::clock_offsets::MESSAGE_MS;
 use super::lines_about_nodes::Clue;
 use super::nodes::{Node, Nodes, Sign, Who};
+use super::outage_lengths::CLOCKS_MS;
 use crate::incident::read::Role;
 
 /// A time in which a node did not run, did not answer, or was marked FAIL.
@@ -188,11 +188,16 @@ struct Finder {
     missed: Option<Sign>,
     /// When it was first seen again in the open absence.
     back_ms: Option<i64>,
+    /// When it last began to refuse a replica.
+    refused_ms: Option<i64>,
 }
 
 impl Finder {
     fn clue(&mut self, sign: Sign, clue: Clue) {
         let may_be_master = matches!(self.standing, Standing::Unknown | Standing::Master);
+        if matches!(clue, Clue::Refuses { .. }) {
+            self.refused_ms = Some(sign.at_ms());
+        }
         match clue {
             Clue::Marked { stops_cluster } => self.marked(sign, stops_cluster),
             Clue::Refuses { .. } | Clue::Ends | Clue::Starts { .. } => {
@@ -303,9 +308,8 @@ impl Finder {
 
     /// A process cannot start and serve that soon. So it served first, and only the clocks of two logs say otherwise.
     fn has_just_refused(&self, sign: Sign) -> bool {
-        let refusal = (self.open.as_ref())
-            .and_then(|open| open.find(|it| matches!(it, Clue::Refuses { .. })));
-        refusal.is_some_and(|it| sign.at_ms() - it.at_ms() <= MESSAGE_MS)
+        self.refused_ms
+            .is_some_and(|ms| sign.at_ms() - ms <= CLOCKS_MS)
     }
 
     fn answers(&mut self, sign: Sign, clue: Clue) {

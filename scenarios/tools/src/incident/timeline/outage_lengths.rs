@@ -9,8 +9,8 @@ use tiny_sort::stable::sort_by_key;
 use super::lines_about_nodes::{Clue, WRITABLE_DELAY_MS};
 use super::node_absences::{Absence, End};
 use super::nodes::{Nodes, Sign};
-use crate::incident::read::Topic;
 use crate::incident::read::processes::is_of_start;
+use crate::incident::read::{Role, Topic};
 
 /// A time in which a master was down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,7 +38,7 @@ impl Proof {
 }
 
 /// A line of another log begins a proof only if it is earlier by more than this, ms. Clocks are not more exact.
-const CLOCKS_MS: i64 = 150;
+pub(super) const CLOCKS_MS: i64 = 150;
 
 /// A log that has more lines between the end of a process and the next start is not of that process.
 const MOST_LINES: usize = 200;
@@ -162,27 +162,28 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
         }
         // Another node may have served its slots long before it started again.
         Some(End::Replaced { .. }) | None => {
-            let covered_ms = absence.find(|it| it == Clue::Covered).map(|it| it.at_ms());
-            let over_ms = covered_ms
-                .into_iter()
-                .chain(promotions_ms(absence, nodes))
-                .min();
-            all.retain(|it| over_ms.is_none_or(|ms| it.from.at_ms() <= ms));
+            let covered = absence.find(|it| it == Clue::Covered);
+            all.retain(|it| covered.is_none_or(|covered| it.from.at_ms() <= covered.at_ms()));
+            let promotion_ms = earliest_promotions_ms(absence, nodes).min();
+            all.retain(|it| promotion_ms.is_none_or(|ms| it.to.at_ms() <= ms));
         }
     }
     all
 }
 
-/// When replicas that it had refused first wrote as masters. The lines of their promotions may be cut or left out.
-fn promotions_ms(absence: &Absence, nodes: &Nodes) -> impl Iterator<Item = i64> {
+/// The line of a promotion may be cut or left out. If a refused replica goes on as a master, this is its last line as a replica.
+fn earliest_promotions_ms(absence: &Absence, nodes: &Nodes) -> impl Iterator<Item = i64> {
     absence.clues.iter().filter_map(|(_, clue)| {
         let Clue::Refuses { until } = clue else {
             return None;
         };
         let replica = &nodes[until.who];
-        let later = replica.within(until.at_ms(), i64::MAX).iter();
-        let first = later.take(MOST_LINES).find(|it| replica.is_master_in(it))?;
-        Some(first.at_ms)
+        let later = replica.within(until.at_ms(), i64::MAX);
+        let as_master = (later.iter().take(MOST_LINES)).position(|it| replica.is_master_in(it))?;
+        let last = later[..as_master]
+            .iter()
+            .rfind(|it| it.role == Role::Replica);
+        Some(last.map_or(until.at_ms(), |it| it.at_ms))
     })
 }
 

@@ -7,8 +7,10 @@ use redrill_sim::server_lines::words::Said;
 use tiny_sort::stable::sort_by_key;
 
 use super::lines_about_nodes::{AT_ONCE_MS, Clue};
+use super::masters_of_replicas::Term;
 use super::node_absences::{Absence, End, Rank};
-use super::nodes::{Nodes, Who};
+use super::nodes::{Nodes, Sign, Who};
+use crate::incident::read::Line;
 
 /// The slots of a master went to an unnamed node at some time between these.
 #[derive(Clone, Copy)]
@@ -18,7 +20,7 @@ struct Handover {
 }
 
 /// Takes the rank from each node that may have been the winner.
-pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes) {
+pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes, terms: &[Term]) {
     let mut handovers = Vec::from_iter(absences.iter().filter_map(Handover::of));
     sort_by_key(&mut handovers, |it| it.to_ms);
     for absence in absences.iter_mut().filter(|it| has_only_marks(it, nodes)) {
@@ -27,7 +29,9 @@ pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes) {
         let mut meanwhile = handovers[first..]
             .iter()
             .take_while(|it| it.to_ms <= cleared_ms);
-        if meanwhile.any(|it| !it.has_other_candidate(absence.who, nodes)) {
+        if meanwhile.any(|it| it.may_be_to(absence.who, nodes))
+            && !has_replica(absence, nodes, terms)
+        {
             absence.rank = Rank::Unknown;
         }
     }
@@ -44,6 +48,21 @@ fn has_only_marks(absence: &Absence, nodes: &Nodes) -> bool {
         && absence.find(|it| it != MARKED && it != CLEARED).is_none()
 }
 
+/// Whether the log of a replica has it as its master when it is marked.
+fn has_replica(absence: &Absence, nodes: &Nodes, terms: &[Term]) -> bool {
+    let at_ms = absence.first().at_ms();
+    let mut own = terms.iter().filter(|it| it.master == Some(absence.who));
+    own.any(|term| {
+        let has_come = |index: usize| {
+            nodes[term.replica]
+                .lines
+                .get(index)
+                .is_some_and(|it| it.at_ms <= at_ms)
+        };
+        has_come(term.lines.start) && !has_come(term.lines.end)
+    })
+}
+
 impl Handover {
     fn of(absence: &Absence) -> Option<Self> {
         let covered = absence.find(|it| it == Clue::Covered);
@@ -58,13 +77,11 @@ impl Handover {
         })
     }
 
-    fn has_other_candidate(self, who: Who, nodes: &Nodes) -> bool {
-        let is_of_other = |said| match said {
-            Said::Grants { to, .. } => nodes.with_id(to) != Some(who),
-            said => said == Said::Wins,
-        };
-        !nodes
-            .within(self.from_ms, self.to_ms, |it| is_of_other(it.said))
-            .is_empty()
+    /// Not if the logs show only other candidates.
+    fn may_be_to(self, who: Who, nodes: &Nodes) -> bool {
+        let is_of_election = |line: &Line| matches!(line.said, Said::Grants { .. } | Said::Wins);
+        let is_own = |sign: &Sign| matches!(sign.line.said, Said::Grants { to, .. } if nodes.with_id(to) == Some(who));
+        let elections = nodes.within(self.from_ms, self.to_ms, is_of_election);
+        elections.is_empty() || elections.iter().any(is_own)
     }
 }
