@@ -165,7 +165,7 @@ fn stretches(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>) -> Vec<P
             let covered = absence.find(|it| it == Clue::Covered);
             all.retain(|it| covered.is_none_or(|covered| it.from.at_ms() <= covered.at_ms()));
             let promotion_ms = earliest_promotions_ms(absence, nodes).min();
-            all.retain(|it| promotion_ms.is_none_or(|ms| it.to.at_ms() <= ms));
+            all.retain(|proof| promotion_ms.is_none_or(|ms| proof.to.at_ms() <= ms));
         }
     }
     all
@@ -179,11 +179,12 @@ fn earliest_promotions_ms(absence: &Absence, nodes: &Nodes) -> impl Iterator<Ite
         };
         let replica = &nodes[until.who];
         let later = replica.within(until.at_ms(), i64::MAX);
-        let as_master = (later.iter().take(MOST_LINES)).position(|it| replica.is_master_in(it))?;
+        let as_master =
+            (later.iter().take(MOST_LINES)).position(|line| replica.is_master_in(line))?;
         let last = later[..as_master]
             .iter()
-            .rfind(|it| it.role == Role::Replica);
-        Some(last.map_or(until.at_ms(), |it| it.at_ms))
+            .rfind(|line| line.role == Role::Replica);
+        Some(last.map_or(until.at_ms(), |line| line.at_ms))
     })
 }
 

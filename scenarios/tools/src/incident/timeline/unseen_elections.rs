@@ -22,14 +22,17 @@ struct Handover {
 /// Takes the rank from each node that may have been the winner.
 pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes, terms: &[Term]) {
     let mut handovers = Vec::from_iter(absences.iter().filter_map(Handover::of));
-    sort_by_key(&mut handovers, |it| it.to_ms);
-    for absence in absences.iter_mut().filter(|it| has_only_marks(it, nodes)) {
-        let first = handovers.partition_point(|it| it.to_ms < absence.first().at_ms());
+    sort_by_key(&mut handovers, |handover| handover.to_ms);
+    for absence in absences
+        .iter_mut()
+        .filter(|absence| has_only_marks(absence, nodes))
+    {
+        let first = handovers.partition_point(|handover| handover.to_ms < absence.first().at_ms());
         let cleared_ms = absence.over_ms() + AT_ONCE_MS;
         let mut meanwhile = handovers[first..]
             .iter()
-            .take_while(|it| it.to_ms <= cleared_ms);
-        if meanwhile.any(|it| it.may_be_to(absence.who, nodes))
+            .take_while(|handover| handover.to_ms <= cleared_ms);
+        if meanwhile.any(|handover| handover.may_be_to(absence.who, nodes))
             && !has_replica(absence, nodes, terms)
         {
             absence.rank = Rank::Unknown;
@@ -44,20 +47,22 @@ fn has_only_marks(absence: &Absence, nodes: &Nodes) -> bool {
     };
     const CLEARED: Clue = Clue::Cleared(FailCleared::NobodyServesItsSlots);
     nodes[absence.who].lines.is_empty()
-        && absence.find(|it| it == CLEARED).is_some()
-        && absence.find(|it| it != MARKED && it != CLEARED).is_none()
+        && absence.find(|clue| clue == CLEARED).is_some()
+        && absence
+            .find(|clue| clue != MARKED && clue != CLEARED)
+            .is_none()
 }
 
 /// Whether the log of a replica has it as its master when it is marked.
 fn has_replica(absence: &Absence, nodes: &Nodes, terms: &[Term]) -> bool {
     let at_ms = absence.first().at_ms();
-    let mut own = terms.iter().filter(|it| it.master == Some(absence.who));
+    let mut own = terms.iter().filter(|term| term.master == Some(absence.who));
     own.any(|term| {
         let has_come = |index: usize| {
             nodes[term.replica]
                 .lines
                 .get(index)
-                .is_some_and(|it| it.at_ms <= at_ms)
+                .is_some_and(|line| line.at_ms <= at_ms)
         };
         has_come(term.lines.start) && !has_come(term.lines.end)
     })
@@ -65,7 +70,7 @@ fn has_replica(absence: &Absence, nodes: &Nodes, terms: &[Term]) -> bool {
 
 impl Handover {
     fn of(absence: &Absence) -> Option<Self> {
-        let covered = absence.find(|it| it == Clue::Covered);
+        let covered = absence.find(|clue| clue == Clue::Covered);
         let known = match absence.end {
             Some(End::Replaced { by: None, sign }) => covered.unwrap_or(sign),
             None => covered?,

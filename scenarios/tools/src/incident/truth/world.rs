@@ -107,7 +107,7 @@ impl World {
                     .get(master)
                     .copied()
                     .or(followed)
-                    .filter(|it| *it < successors.len())
+                    .filter(|old| *old < successors.len())
                 {
                     (successors[old], successors[new]) = (Some(*node), None);
                     self.promotions.push(Promotion {
@@ -162,7 +162,7 @@ fn has_slots_again(model: &ClusterModel<'_>, old: NodeNumber, successor: NodeNum
 
 fn state(model: &ClusterModel<'_>, node: NodeNumber, successor: &mut Option<NodeNumber>) -> State {
     let own = model.node(node).unwrap();
-    successor.take_if(|it| own.replica_of.is_some() || has_slots_again(model, node, *it));
+    successor.take_if(|new| own.replica_of.is_some() || has_slots_again(model, node, *new));
     let mut others = model.nodes().filter(|it| it.0 != node);
     State {
         master: own.replica_of.map(usize::from),
