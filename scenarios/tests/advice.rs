@@ -95,7 +95,8 @@ fn rounds_give_their_seeds_to_the_value_that_is_taken_and_none_to_one_that_clear
     let seeds = Vec::from_iter(swept.data.configurations.iter().map(|it| it.runs.len()));
     assert_eq!(seeds, [20, 40, 20]);
     let text = table::render_advice(&swept, false);
-    let first: String = text.lines().take(10).collect();
+    let first: Vec<&str> = text.lines().take(10).map(str::trim).collect();
+    let first = first.join(" ");
     assert!(
         first.contains("CONFIG SET cluster-node-timeout 2000") && !text.contains("Undecided"),
         "{text}"

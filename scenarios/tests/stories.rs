@@ -313,6 +313,10 @@ fn a_remedy_has_its_price_and_its_overrides_give_its_figures() {
         "{text}"
     );
     assert_eq!(text.matches("busy-reply-threshold").count(), 1, "{text}");
+    assert!(
+        text.contains("--set config.busy-reply-threshold=300"),
+        "{text}"
+    );
     let best = &found.remedies[0];
     let changed = best
         .set

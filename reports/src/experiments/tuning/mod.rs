@@ -2,12 +2,15 @@
 //!
 //! It needs no weather, because it does not say how often something happens. Each figure is the worst of its runs.
 
+pub(crate) mod busy_threshold;
 #[cfg(test)]
 pub(crate) mod tests;
 mod words;
 
 #[doc(hidden)]
-pub use self::words::{LOW_MS, busy_caution, pause_cost};
+pub use self::busy_threshold::{BUSY_REASON, BUSY_THRESHOLD, NewTimeout};
+#[doc(hidden)]
+pub use self::words::{LOW_MS, pause_cost};
 
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by;
@@ -85,6 +88,9 @@ pub struct TuningData {
     pub world: String,
     /// The node-timeout that the cluster has now, if that is known.
     pub current_ms: Option<u64>,
+    /// The `busy-reply-threshold` that is longest on any node, unless that is the default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busy_threshold_ms: Option<u64>,
     /// The masters that have no replica which could take over.
     pub without_successor: Vec<String>,
     /// The masters that share their host with all such replicas.

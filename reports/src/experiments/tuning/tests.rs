@@ -30,6 +30,7 @@ pub(crate) fn data(pause_ms: Option<f64>, resume_within_ms: Option<f64>) -> Tuni
         engine: "redis-7.0".to_owned(),
         world: "event".to_owned(),
         current_ms: Some(15_000),
+        busy_threshold_ms: None,
         without_successor: Vec::new(),
         on_one_host: Vec::new(),
         known_pause: None,
@@ -70,10 +71,32 @@ fn the_advice_is_the_middle_of_the_range_that_does_both() {
     let said = [
         "from 3000 to 6000",
         "Take 4000.",
-        "Keep busy-reply-threshold well below",
+        "CONFIG SET busy-reply-threshold 1000, CONFIG SET cluster-node-timeout 4000",
         "Today's 15000 does not fit: writes stop for 30.0 s",
     ];
     assert_says(usual(), DrillOutcome::Pass, &said, &["Change nothing"]);
+}
+
+#[test]
+fn the_busy_threshold_is_set_only_if_it_is_too_long_for_the_new_timeout() {
+    let with = |threshold_ms| TuningData {
+        busy_threshold_ms: Some(threshold_ms),
+        ..usual()
+    };
+    let set = ["CONFIG SET busy-reply-threshold 1000", "get BUSY sooner"];
+    assert_says(with(2000), DrillOutcome::Pass, &["Take 4000."], &set);
+    assert_says(with(2001), DrillOutcome::Pass, &set, &[]);
+    assert_says(with(0), DrillOutcome::Pass, &set, &[]);
+    let old = TuningData {
+        engine: "redis-6.2".to_owned(),
+        ..usual()
+    };
+    assert_says(
+        old,
+        DrillOutcome::Pass,
+        &["SET lua-time-limit 1000"],
+        &set[..1],
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! A tuning in words: the range that fits, a table, and what the figures mean.
 
+use super::busy_threshold::{BUSY_REASON, NewTimeout, set_busy_threshold};
 use super::{Experiment, Ignored, PauseSource, Row, Spread, Tuning, rare_runs};
 use crate::experiments::brief::{Block, Brief, how_sure, troubles};
 use crate::experiments::trials::{Exception, Trial};
@@ -18,28 +19,8 @@ const USUAL_RUNS: usize = 40;
 /// That of Redis.
 const DEFAULT_TIMEOUT_MS: u64 = 15_000;
 
-const BUSY_CAUTION: &str =
-    "Keep busy-reply-threshold well below the new timeout, or a slow script can lose writes.";
-
 /// The most masters that a sentence names.
 const MOST_NAMED: usize = 4;
-
-/// What must change with another node-timeout. `docs/findings/slow-script.md` has the reason.
-///
-/// We assume that an unknown threshold suits today's timeout, or else the default one.
-#[must_use]
-pub fn busy_caution(
-    old_ms: Option<u64>,
-    new_ms: u64,
-    threshold_ms: Option<u64>,
-) -> Option<&'static str> {
-    let safe_from_ms = match (threshold_ms, old_ms) {
-        (Some(threshold_ms), _) => threshold_ms.saturating_mul(2),
-        (None, Some(old_ms)) => old_ms.max(DEFAULT_TIMEOUT_MS),
-        (None, None) => DEFAULT_TIMEOUT_MS,
-    };
-    (Some(new_ms) != old_ms && new_ms < safe_from_ms).then_some(BUSY_CAUTION)
-}
 
 impl Tuning {
     #[must_use]
@@ -165,9 +146,7 @@ impl Tuning {
         let mut sentences = Vec::from_iter(self.today());
         match self.recommended_ms {
             Some(value) if Some(value) == self.data.current_ms => {}
-            Some(value) => sentences.push(format!(
-                "Take {value}. On every node: CONFIG SET cluster-node-timeout {value}, and the same in its redis.conf."
-            )),
+            Some(value) => sentences.extend(self.change_to(value)),
             None if needs.pause_ms.is_none() || needs.resume_within_ms.is_none() => sentences.push(
                 "For a recommendation, give both limits, as in --pause 3s --resume-within 12s".to_owned(),
             ),
@@ -176,9 +155,6 @@ impl Tuning {
             ),
             None => {}
         }
-        if let Some(new_ms) = self.recommended_ms {
-            sentences.extend(busy_caution(self.data.current_ms, new_ms, None).map(str::to_owned));
-        }
         if self.recommended_ms.is_some_and(|value| value < LOW_MS) {
             sentences.push(
                 "With so low a value, a fork or a few lost packets can be enough for a failover. These runs had neither."
@@ -186,6 +162,23 @@ impl Tuning {
             );
         }
         sentences
+    }
+
+    /// The threshold comes first, so that each moment in between is safe.
+    fn change_to(&self, new_ms: u64) -> Vec<String> {
+        let timeout = NewTimeout {
+            old_ms: self.data.current_ms,
+            new_ms,
+            threshold_ms: self.data.busy_threshold_ms,
+        };
+        let threshold = timeout.busy_threshold_ms();
+        let first = threshold.map(|ms| set_busy_threshold(&self.data.engine, ms) + ", ");
+        let commands = format!(
+            "Take {new_ms}. On every node: {}CONFIG SET cluster-node-timeout {new_ms}, and the same in its redis.conf.",
+            first.unwrap_or_default()
+        );
+        let reason = threshold.map(|_| BUSY_REASON.to_owned());
+        [commands].into_iter().chain(reason).collect()
     }
 
     /// What the range does not cover.

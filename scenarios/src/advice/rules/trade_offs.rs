@@ -4,7 +4,8 @@
 use redrill_node::Config;
 use redrill_reports::diagnostics::Sentence;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
-use redrill_reports::tuning::busy_caution;
+use redrill_reports::tuning::{BUSY_REASON, BUSY_THRESHOLD, NewTimeout};
+use redrill_sim::scenario::Scenario;
 
 use super::settings::{Rule, allow_failovers, append_only_file, sync_each_second};
 use crate::advice::change::Act;
@@ -18,6 +19,8 @@ pub(crate) struct TradeOff {
     /// Whether nodes then wait longer for a silent master.
     pub(crate) waits_longer: bool,
     pub(crate) settings: Vec<Setting>,
+    /// What must be set too, so that they lose no data.
+    pub(crate) safeguard: Option<Setting>,
     pub(crate) how: &'static str,
     pub(crate) cautions: Vec<String>,
 }
@@ -159,6 +162,7 @@ pub(crate) fn all(layout: &Layout, longest_ms: f64) -> Vec<TradeOff> {
             .filter_map(|line| line.split_once(' '))
             .map(|(name, value)| Setting::new(name, value))
             .collect(),
+        safeguard: None,
         cautions: vec![(*caution).to_owned()],
     });
     of_plan(layout)
@@ -185,6 +189,7 @@ fn of_plan(layout: &Layout) -> impl Iterator<Item = TradeOff> {
             family: setting.name,
             waits_longer: false,
             settings: vec![setting],
+            safeguard: None,
             how,
             // The first is about the way.
             cautions: change
@@ -205,8 +210,7 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
         .next_multiple_of(STEP_MS)
         .max(higher_ms)
         .max(Config::default().node_timeout_us() / 1000);
-    let busy = layout.scenario.config.get("busy-reply-threshold");
-    let busy_ms: Option<u64> = busy.and_then(|text| text.parse().ok());
+    let threshold_ms = busy_threshold_ms(&layout.scenario);
     // The present value is a change for nodes that have their own.
     [now_ms, lower_ms, higher_ms, tolerant_ms]
         .into_iter()
@@ -219,17 +223,31 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
             } else {
                 ("lower node-timeout", "Detects the failure sooner.")
             };
+            let timeout = NewTimeout {
+                old_ms: Some(now_ms),
+                new_ms: ms,
+                threshold_ms,
+            };
+            let busy_ms = timeout.busy_threshold_ms();
             TradeOff {
                 family,
                 waits_longer: ms > now_ms,
                 how,
                 settings: vec![Setting::new("cluster-node-timeout", &ms.to_string())],
-                cautions: busy_caution(Some(now_ms), ms, busy_ms)
-                    .map(str::to_owned)
-                    .into_iter()
-                    .collect(),
+                safeguard: busy_ms.map(|ms| Setting::new(BUSY_THRESHOLD, &ms.to_string())),
+                cautions: Vec::from_iter(busy_ms.map(|_| BUSY_REASON.to_owned())),
             }
         })
+}
+
+/// The longest `busy-reply-threshold` of any node, where 0 means never. `None` if all have the default, which is also
+/// what an import assumes.
+pub(crate) fn busy_threshold_ms(scenario: &Scenario) -> Option<u64> {
+    // All engines know this older name.
+    let of = |config: &Config| config.get("lua-time-limit")?.parse::<u64>().ok();
+    let each = (0..scenario.cluster.nodes.len()).filter_map(|node| of(scenario.config_of(node)));
+    each.max_by_key(|ms| (*ms == 0, *ms))
+        .filter(|ms| Some(*ms) != of(&Config::default()))
 }
 
 #[cfg(test)]

@@ -99,6 +99,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
              family,
              waits_longer,
              mut settings,
+             safeguard,
              how,
              cautions,
          }| {
@@ -109,6 +110,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
                 .collect();
             let set = settings
                 .iter()
+                .chain(&safeguard)
                 .flat_map(|setting| overrides(keys, setting))
                 .collect();
             (!settings.is_empty()).then(|| Proposal {

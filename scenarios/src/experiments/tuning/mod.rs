@@ -20,6 +20,7 @@ use redrill_sim::{WorldKind, in_parallel};
 
 use super::sweep::SweepError;
 use super::trials::{self, Bench, Halt, Key, Level, Scale, Seeds, Watch};
+use crate::advice::rules::trade_offs::busy_threshold_ms;
 use crate::builder::Drill;
 use crate::layout::Layout;
 use crate::run::memory;
@@ -223,6 +224,7 @@ impl Tuner {
             engine: scenario.nodes_in_words(),
             world: world.name().to_owned(),
             current_ms: self.current_ms,
+            busy_threshold_ms: busy_threshold_ms(scenario),
             without_successor: self.drills.without_successor(),
             on_one_host: self.drills.on_one_host(),
             needs: self.needs,

@@ -7,13 +7,15 @@ use super::recommendation::{PAUSES, long_time, number, rounded_up};
 use super::{Page, found, percent_of, varied};
 use crate::experiments::sweep::advice::OnlyMeasures;
 use crate::experiments::sweep::goal::Judgement;
-use crate::experiments::sweep::record::{limits_false_failovers, needed_ms, node_timeouts};
+use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
 use crate::experiments::sweep::tested::not_tested;
 use crate::experiments::sweep::total::Cost;
 use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
-use crate::experiments::tuning::busy_caution;
+use crate::experiments::tuning::busy_threshold::{
+    BUSY_REASON, NewTimeout, is_busy_threshold, set_busy_threshold,
+};
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
@@ -43,9 +45,6 @@ pub fn answer(sweep: &Sweep) -> Lead {
         to_do: page.to_do(),
         basis: basis(sweep),
     };
-    if let Some(caution) = caution_of_timeout(sweep) {
-        lead.to_do = format!("{} {caution}", lead.to_do);
-    }
     let configurations = sweep.data.configurations.iter();
     let all = counted(configurations.len() as u64, "configuration");
     let failing = configurations.clone().filter(|it| it.failed_seeds() > 0);
@@ -67,13 +66,6 @@ pub fn answer(sweep: &Sweep) -> Lead {
         lead.is_alarm = true;
     }
     lead
-}
-
-fn caution_of_timeout(sweep: &Sweep) -> Option<&'static str> {
-    let (all_ms, own_ms) = node_timeouts(&sweep.data)?;
-    let own_ms = sweep.data.current.map_or(own_ms, |current| all_ms[current]);
-    let old_ms = own_ms.is_finite().then_some(own_ms as u64);
-    busy_caution(old_ms, all_ms[sweep.advice.chosen?] as u64, None)
 }
 
 /// [`answer`] for the terminal.
@@ -399,7 +391,13 @@ impl Page<'_> {
         let data = &self.sweep.data;
         let (mut commands, mut others) = (Vec::new(), Vec::new());
         let mut sentences = Vec::new();
+        let threshold_ms = self.busy_threshold_ms(chosen);
+        let engine = &data.configurations[chosen].engine;
+        commands.extend(threshold_ms.map(|ms| set_busy_threshold(engine, ms)));
         for (axis, values) in data.axes.iter().zip(self.chosen_values(chosen)) {
+            if threshold_ms.is_some() && is_busy_threshold(axis.name()) {
+                continue;
+            }
             let [value] = values[..] else {
                 sentences.push(format!("None of these values of {} is shown to be better, so keep yours if it is among them.", axis.name()));
                 continue;
@@ -424,7 +422,30 @@ impl Page<'_> {
             (false, true) => sentences.push(set),
             (false, false) => sentences.push(format!("This choice includes {others}. {set}")),
         }
+        sentences.extend(threshold_ms.map(|_| BUSY_REASON.to_owned()));
         sentences.join(" ")
+    }
+
+    /// The one that must be set with the node-timeout of a configuration.
+    fn busy_threshold_ms(&self, chosen: usize) -> Option<u64> {
+        let data = &self.sweep.data;
+        let index = data
+            .axes
+            .iter()
+            .position(|axis| axis.path == NODE_TIMEOUT)?;
+        let axis = &data.axes[index];
+        let value_of = |configuration: usize| {
+            &axis.values[data.configurations[configuration].value_indexes[index]]
+        };
+        let old = data.current.map(value_of).or(axis.own.as_ref());
+        let mut config = data.configurations[chosen].config.iter();
+        let threshold = config.find(|(name, _)| is_busy_threshold(name));
+        let timeout = NewTimeout {
+            old_ms: old.and_then(|old| old.position).map(|ms| ms as u64),
+            new_ms: value_of(chosen).position? as u64,
+            threshold_ms: threshold.and_then(|(_, value)| value.parse().ok()),
+        };
+        timeout.busy_threshold_ms()
     }
 }
 

@@ -287,7 +287,7 @@ fn the_advice_names_every_varied_value_and_sets_only_what_a_server_lets_it() {
         data.axes.push(axis(path, &["7".into()]));
         (data.configurations.iter_mut()).for_each(|it| it.value_indexes.push(0));
         let said = format!(
-            "choice includes {path} 7. On every node: CONFIG SET cluster-node-timeout 1000, and"
+            "choice includes {path} 7. On every node: CONFIG SET busy-reply-threshold 300, CONFIG SET cluster-node-timeout 1000, and"
         );
         assert_says(data, &[&said], &[]);
     }
@@ -448,8 +448,13 @@ fn with_drifting_masters_the_heat_map_has_ranges() {
 
 #[test]
 fn only_a_lower_timeout_comes_with_the_busy_threshold() {
-    let words = ["Keep busy-reply-threshold well below"];
+    let words = ["CONFIG SET busy-reply-threshold 300, CONFIG SET cluster-node-timeout 1000"];
     assert_says(lenient(&[FAST, SLOW]), &words, &[]);
+    let words = ["busy-reply-threshold", "BUSY"];
+    let mut low = lenient(&[FAST, SLOW]);
+    let config = &mut low.configurations[0].config;
+    config.insert("lua-time-limit".to_owned(), "500".to_owned());
+    assert_says(low, &["CONFIG SET cluster-node-timeout 1000"], &words);
     assert_says(lenient(&[SLOW, FAST]), &[], &words);
 }
 
