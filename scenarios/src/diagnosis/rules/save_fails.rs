@@ -3,6 +3,9 @@
 //! The last snapshot, or the last write to the append-only file, has failed. A master then refuses writes with `MISCONF`;
 //! for snapshots, only with save points and `stop-writes-on-bgsave-error yes`. No failover follows, because it still
 //! answers. Check the free disk space, the rights on `dir`, and the memory for a fork.
+//!
+//! When the cause is removed, send `BGSAVE`. The master refuses writes until a snapshot has worked, and its next save point
+//! can be an hour away. It retries a write to the append-only file by itself.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes, sentence};
 use redrill_sim::judge::cluster_state::Refusal;
@@ -38,14 +41,26 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
     } else {
         "By default, a master then refuses writes (MISCONF)."
     };
-    Some(
-        found
-            .consequence(consequence)
-            .cautions(["Do not restart such a node: its files lack the latest writes."])
-            .next(NextStep::new(
-                "Read the error in its log, and check its disk and free memory",
-            )),
-    )
+    let found = found
+        .consequence(consequence)
+        .cautions(["Do not restart such a node: its files lack the latest writes."])
+        .next(NextStep::new(
+            "Read the error in its log, and check its disk and free memory",
+        ));
+    Some(save(replies).into_iter().fold(found, Diagnostic::next))
+}
+
+/// `None` if only append-only files have failed.
+fn save(replies: &Replies<'_>) -> Option<NextStep> {
+    let known = replies.known;
+    let mut all = known
+        .answers
+        .values()
+        .chain(&known.answers_of_unknown_nodes);
+    let is_in_info = all.any(|answers| answers.field("rdb_last_bgsave_status") == Some("err"));
+    (is_in_info || replies.imported.and_then(in_logs).is_some()).then(|| {
+        NextStep::new("When that is repaired, send BGSAVE to each such node. The error lasts until a snapshot has worked")
+    })
 }
 
 fn in_logs(imported: &Imported<'_>) -> Option<Diagnostic> {

@@ -1,5 +1,6 @@
 //! What an operator would do first: a failover before a planned stop, and one or free space for a full disk.
 
+use redrill_node::Config;
 use redrill_sim::fault::Effect;
 use redrill_sim::scenario::Scenario;
 use toml::{Table, Value};
@@ -31,7 +32,7 @@ pub(super) fn all(
             .and_then(Value::as_table)
             .map(|_| pre_stop()),
         after_full_disk(steps),
-        free_space(steps),
+        free_space(scenario, steps),
     ];
     all.into_iter().flatten().collect()
 }
@@ -137,19 +138,45 @@ fn after_full_disk(steps: &[Value]) -> Option<Proposal> {
     ))
 }
 
-fn free_space(steps: &[Value]) -> Option<Proposal> {
+fn free_space(scenario: &Scenario, steps: &[Value]) -> Option<Proposal> {
     let numbered = (1..).zip(steps);
     let full = numbered.filter(|(_, step)| step.get("fill-disk").is_some());
     let set =
         full.map(|(number, _): (u32, _)| format!("step.{number}.for={}", seconds(REACTION_US)));
+    let set = set.chain(saves(scenario, steps));
     let proposal = Proposal::new(
         "space",
         format!("free disk space after {}", seconds(REACTION_US)),
         "The master takes writes again once it can save them.",
         Some(Vec::from_iter(set)).filter(|set| !set.is_empty())?,
-        "It needs an alarm. If a snapshot has failed, send BGSAVE too.",
+        "It needs an alarm. After a failed snapshot, writes resume only with the next one, so send BGSAVE too.",
     );
     Some(proposal.by(Mechanism::EndsTheFault))
+}
+
+/// A `BGSAVE` for each disk that has room again, if a failed snapshot can stop writes.
+fn saves(scenario: &Scenario, steps: &[Value]) -> Vec<String> {
+    let stops = |config: &Config| {
+        config.get("save").is_some_and(|points| !points.is_empty())
+            && config
+                .get("stop-writes-on-bgsave-error")
+                .is_some_and(|value| value == "yes")
+    };
+    if !(0..scenario.cluster.nodes.len()).any(|node| stops(scenario.config_of(node))) {
+        return Vec::new();
+    }
+    let each = steps.iter().filter_map(|step| {
+        let begins_us = time_us(step, "at")? + time_us(step, "jitter").unwrap_or(0);
+        let at = seconds(begins_us + REACTION_US + HEAD_START_US);
+        let on = step.get("fill-disk")?;
+        Some(format!(
+            "{{ at = \"{at}\", run = \"BGSAVE\", on = {on}, optional = true }}"
+        ))
+    });
+    let numbered = (steps.len() + 1..).zip(each);
+    numbered
+        .map(|(number, step)| format!("step.{number}={step}"))
+        .collect()
 }
 
 /// Each with its time and its master. The steps keep their numbers.

@@ -3,7 +3,8 @@
 //! A server could not write a snapshot or its append-only file. With default settings, a master then refuses writes with
 //! MISCONF. The usual reasons are a full disk, permissions, and too little memory for the fork.
 //!
-//! Do not restart the node before a save has worked: its files lack the latest writes.
+//! Do not restart the node before a save has worked: its files lack the latest writes. When the cause is removed, send
+//! `BGSAVE`, because the next save point can be an hour away.
 
 // `timeline/saves_and_syncs.rs` finds how long the saves failed, and `wording/save_and_sync_lines.rs` has that sentence.
 
@@ -22,7 +23,11 @@ impl Analysis {
         );
         let caution =
             "Do not restart a node whose saves still fail: its files lack the latest writes.";
-        let action = "Check the free disk space, the permissions, and the memory for a fork";
+        let action = if matches!(statement.said(), Said::AofFails) {
+            "Check the free disk space and the permissions"
+        } else {
+            "Check the free disk space, the permissions, and the memory for a fork. If saves still fail, send BGSAVE when that is repaired"
+        };
         has_failed.then(|| {
             self.stated(codes::SAVE_FAILED, statement)
                 .cautions([caution])
