@@ -365,6 +365,25 @@ fn a_replica_without_a_link_can_take_over_only_at_first() {
 }
 
 #[test]
+fn only_a_failed_snapshot_needs_bgsave() {
+    let [snapshot, append] = ["rdb_last_bgsave_status:err", "aof_last_write_status:err"]
+        .map(|info| known(&list(&[]), "", &[(1, info)]));
+    only_first_says(&snapshot, &append, "send BGSAVE");
+}
+
+#[test]
+fn blocked_clients_leave_a_pause_open_unless_info_rules_it_out() {
+    let [redis, valkey] = ["", "\npaused_actions:none"].map(|more| {
+        known(
+            &list(&[]),
+            "",
+            &[(1, &format!("role:master\nblocked_clients:3{more}"))],
+        )
+    });
+    only_first_says(&redis, &valkey, "wait for a CLIENT PAUSE");
+}
+
+#[test]
 fn a_failed_save_stops_writes_only_with_its_setting() {
     const INFO: &str = "loading:0\nused_memory:9\nmaxmemory:0\nrdb_last_bgsave_status:err";
     let [off, on] = ["no", "yes"].map(|value| {

@@ -25,6 +25,8 @@ pub(super) enum Question<'a> {
     ConfigGet(&'a str),
     CountKeysInSlot(Slot),
     Select(u32),
+    /// Of the commands that only read, this one alone waits during a pause of writes.
+    Cardinality(&'a str),
     /// Only `incident` asks this.
     Slowlog,
 }
@@ -37,6 +39,7 @@ impl Question<'_> {
             Self::Slowlog => &["SLOWLOG", "GET", "128"],
             Self::Info => &["INFO"],
             Self::Select(database) => &["SELECT", &database.to_string()],
+            Self::Cardinality(key) => &["PFCOUNT", key],
             Self::ConfigGet(name) => &["CONFIG", "GET", name],
             Self::CountKeysInSlot(slot) => &["CLUSTER", "COUNTKEYSINSLOT", &slot.to_string()],
         };
@@ -97,6 +100,26 @@ impl Connection {
         commands.iter().map(|_| self.read()).collect()
     }
 
+    /// Whether the server leaves a question unanswered, although it has answered a later one on the `other` connection.
+    ///
+    /// # Errors
+    /// As [`Self::ask`].
+    pub(super) fn holds_back(
+        mut self,
+        question: Question<'_>,
+        other: &mut Self,
+    ) -> Result<bool, String> {
+        self.write(&[question.words()])?;
+        other.ask(Question::Info)?;
+        let mut first = [0];
+        match self.stream.read_exact(&mut first) {
+            Ok(()) => self.received.extend_from_slice(&first),
+            Err(error) if has_timed_out(&error) => return Ok(true),
+            Err(error) => return Err(no_reply(&error)),
+        }
+        self.read().map(|_| false)
+    }
+
     fn send(&mut self, words: &[String]) -> Result<Vec<String>, String> {
         self.write(&[words.to_vec()])?;
         self.read()
@@ -150,12 +173,11 @@ pub(super) fn hangs(address: &str) -> bool {
     let read = stream
         .write_all(b"PING\r\n")
         .and_then(|()| stream.read(&mut [0]));
-    read.is_err_and(|error| {
-        matches!(
-            error.kind(),
-            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut
-        )
-    })
+    read.is_err_and(|error| has_timed_out(&error))
+}
+
+fn has_timed_out(error: &io::Error) -> bool {
+    [io::ErrorKind::WouldBlock, io::ErrorKind::TimedOut].contains(&error.kind())
 }
 
 /// A server that does not know `AUTH` repeats its arguments, and cuts off long ones.
@@ -185,8 +207,7 @@ fn connect(address: &str) -> io::Result<TcpStream> {
 }
 
 fn no_reply(error: &io::Error) -> String {
-    let timed_out = [io::ErrorKind::WouldBlock, io::ErrorKind::TimedOut].contains(&error.kind());
-    match timed_out {
+    match has_timed_out(error) {
         true => format!("no answer within {} s", TIMEOUT.as_secs()),
         false => format!("no answer: {error}"),
     }

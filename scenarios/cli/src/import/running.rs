@@ -120,7 +120,14 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
         }
         read_settings(&mut connection, &mut answers);
         info?;
-        measure_writes(&mut connection, &mut answers, started)
+        measure_writes(&mut connection, &mut answers, started)?;
+        answers.holds_back_probe = answers.key_to_probe().and_then(|key| {
+            let probe = Connection::open(address, access).ok()?;
+            probe
+                .holds_back(Question::Cardinality(&key), &mut connection)
+                .ok()
+        });
+        Ok(())
     });
     answers.hangs = asked.is_err()
         && answers.number("uptime_in_seconds").is_none()

@@ -161,6 +161,7 @@ async fn converse(mut stream: TcpStream, answers: Arc<Answers>) -> std::io::Resu
                 Some(reply) => reply,
                 None if command.starts_with("config get ") => &Reply::Array(Vec::new()),
                 None if command.starts_with("cluster countkeysinslot ") => &Reply::Integer(0),
+                None if command.starts_with("pfcount ") => &Reply::Integer(0),
                 None => panic!("the test has saved no reply to {command}"),
             };
             encode_reply(reply, false, &mut sent);

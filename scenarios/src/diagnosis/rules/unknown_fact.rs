@@ -64,7 +64,11 @@ fn gap(imported: &Imported<'_>) -> Option<Diagnostic> {
             .chain(state.lack_of_heirs(master).err())
     });
     let missing: BTreeSet<Missing> = each.collect();
-    let subjects: Vec<_> = missing.into_iter().map(subject).collect();
+    let mut subjects: Vec<_> = missing.into_iter().map(subject).collect();
+    let mut replies = imported.known.answers.values();
+    if replies.any(|answers| answers.is_master() && answers.may_be_paused()) {
+        subjects.push("whether the blocked clients wait for a CLIENT PAUSE");
+    }
     let step = match imported.known.asked {
         Some(_) => NextStep::new("Give --config the redis.conf, or saved replies of the nodes"),
         None => imported.known.ask_all("Let redrill ask all nodes"),

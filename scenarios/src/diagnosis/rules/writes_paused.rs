@@ -1,7 +1,11 @@
 //! ## writes-paused
 //!
-//! A master of Valkey reports that its clients are paused: by `CLIENT PAUSE`, a manual failover or a shutdown. The last two
-//! end within seconds. `CLIENT UNPAUSE` ends a pause of writes. Redis does not show a pause in `INFO`, so redrill misses it there.
+//! A master holds back all writes: because of `CLIENT PAUSE`, a manual failover, a shutdown, or the end of an atomic slot
+//! migration. All but the first end within seconds. `CLIENT UNPAUSE` ends a `CLIENT PAUSE`, but first find out who has sent it:
+//! a backup or a switchover may rely on it.
+//!
+//! Valkey 8.1 and later show a pause in `INFO`. Other servers get a `PFCOUNT` of a key that does not exist, which only reads
+//! but waits like a write. So redrill needs their address, and a user who may send that.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 use redrill_sim::judge::cluster_state::Refusal;
@@ -17,6 +21,6 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
         NodeAnswers::is_paused,
     )?;
     Some(found.next(NextStep::new(
-        "See paused_reason in INFO. CLIENT UNPAUSE ends a CLIENT PAUSE",
+        "If no failover, shutdown or backup needs the pause, end it with CLIENT UNPAUSE",
     )))
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Address, NodeId, ServerVersion};
+use redrill_node::{Address, NodeFlags, NodeId, ServerVersion, key_slot};
 use rustc_hash::FxHashMap;
 
+use super::lists;
 use super::settings::NodeSettings;
 
 /// What a running node answered.
@@ -24,6 +25,9 @@ pub struct NodeAnswers {
     /// Whether it answers `BUSY`.
     #[doc(hidden)]
     pub is_busy: bool,
+    /// Whether it has held back the read of [`Self::key_to_probe`]. `None` if it was not asked, or has refused.
+    #[doc(hidden)]
+    pub holds_back_probe: Option<bool>,
     /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
     pub(crate) list: Option<String>,
     /// The replication offsets in the last packets of its peers, from `CLUSTER SHARDS`.
@@ -180,6 +184,34 @@ impl NodeAnswers {
     pub(crate) fn is_paused(&self) -> bool {
         self.field("paused_actions")
             .is_some_and(|actions| actions != "none")
+            || self.holds_back_probe == Some(true)
+    }
+
+    /// Whether clients are blocked, and nothing shows if that is by a pause or in a command such as `BLPOP`.
+    pub(crate) fn may_be_paused(&self) -> bool {
+        self.field("paused_actions").is_none()
+            && self.holds_back_probe.is_none()
+            && self.number("blocked_clients") > Some(0.0)
+    }
+
+    /// The name of an unused key in its own slots, if it is a master whose `INFO` cannot show a pause.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn key_to_probe(&self) -> Option<String> {
+        if !self.is_master() || self.field("paused_actions").is_some() {
+            return None;
+        }
+        let lines = lists::printed_nodes(self.list.as_ref()?).ok()?;
+        let own = lines
+            .iter()
+            .find(|line| line.flags.contains(NodeFlags::MYSELF))?;
+        let mut slots = (*own.slots).clone();
+        slots.remove_all(&own.migrating.iter().map(|(slot, _)| *slot).collect());
+        if slots.is_empty() {
+            return None;
+        }
+        let mut names = (0..u32::MAX).map(|number| format!("redrill:probe:{number}"));
+        names.find(|name| slots.contains(key_slot(name.as_bytes())))
     }
 
     pub(crate) fn good_replicas(&self) -> Option<usize> {
