@@ -163,7 +163,7 @@ fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
     );
     let repair = outcome.summary.repair().expect(&lines).commands.join("\n");
     assert!(
-        repair.contains("SETSLOT 100 NODE") && repair.contains(" fix_slots "),
+        repair.contains("SETSLOT 100 NODE") && repair.contains(" move_slots r1 100"),
         "{repair}"
     );
 }

@@ -4,8 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use redrill::sim::scenario::StepAction;
-use redrill_node::{SLOT_COUNT, Slot, SlotRange};
+use redrill_node::{SLOT_COUNT, Slot};
 
 use crate::answer::Answer;
 use crate::cluster::Cluster;
@@ -22,7 +21,9 @@ request() {
   return "${simulated:0:1}"
 }
 redis-cli() {
-  if [ $# = 4 ] && [ "$1" = -h ]; then request pipe "$@" "$(tr '\n' '\036')"; else request cli "$@"; fi
+  if [ $# = 4 ] && [ "$1" = -h ]; then request pipe "$@" "$(tr '\n' '\036')"
+  elif [ "${5-}" = --no-raw ]; then request quoted "$@" "$(tr '\n' '\036')"
+  else request cli "$@"; fi
 }
 valkey-cli() { redis-cli "$@"; }
 sleep() { request sleep "$1"; }
@@ -178,6 +179,9 @@ impl<'a, 'c, 'h> Terminal<'a, 'c, 'h> {
             ["pipe", "-h", host, "-p", port, lines] => {
                 return self.pipe(&format!("{host}:{port}"), lines);
             }
+            ["quoted", "-h", host, "-p", port, "--no-raw", lines] => {
+                return self.quoted(&format!("{host}:{port}"), lines);
+            }
             ["cli", "-h", host, "-p", port, command @ ..] => {
                 return self.send(&format!("{host}:{port}"), command);
             }
@@ -205,9 +209,6 @@ impl<'a, 'c, 'h> Terminal<'a, 'c, 'h> {
 
     fn send(&mut self, address: &str, command: &[&str]) -> Result<String, String> {
         let node = self.node_at(address)?;
-        if command[0] == "--cluster" {
-            return self.finish_imports(node);
-        }
         if let ["EVAL_RO", _, "0", ranges @ ..] = command {
             return self.tally(node, ranges);
         }
@@ -263,21 +264,27 @@ impl<'a, 'c, 'h> Terminal<'a, 'c, 'h> {
         Ok(replies.join("\n"))
     }
 
-    /// `redis-cli --cluster fix`, as far as it moves the keys of open slots to this node.
-    fn finish_imports(&mut self, target: usize) -> Result<String, String> {
-        let open = self.cluster.state_of(target).unwrap().importing.clone();
-        for slot in open.iter().flat_map(|range| range.first..=range.last) {
-            let source = keys::owner(self.cluster, slot).ok_or("the slot has no owner")?;
-            self.cluster.act(StepAction::MoveSlots {
-                slots: vec![SlotRange {
-                    first: slot,
-                    last: slot,
-                }],
-                from: self.cluster.selector(source),
-                to: self.cluster.selector(target),
-            });
-            self.cluster.sleep(1000);
+    /// The replies as `redis-cli --no-raw` prints them. Our keys have plain names.
+    fn quoted(&mut self, address: &str, input: &str) -> Result<String, String> {
+        let node = self.node_at(address)?;
+        let mut replies = Vec::new();
+        for line in input.split_terminator('\x1e') {
+            if let Some(key) = line.strip_prefix("DUMP ") {
+                // Each command has its own connection here, so `ASKING` has no effect.
+                let mut keys = keys::on(self.cluster, node).ok_or("no reply")?.into_iter();
+                let exists = keys.any(|own| format!("{own:?}") == key);
+                replies.push(if exists { "\"payload\"" } else { "(nil)" }.to_owned());
+                continue;
+            }
+            match self.cluster.ask(node, line) {
+                Ok(keys) if line.contains("GETKEYSINSLOT") && keys != "(empty array)" => {
+                    let numbered = (1..).zip(keys.lines());
+                    replies.extend(numbered.map(|(number, key)| format!("{number}) {key:?}")));
+                }
+                Ok(reply) => replies.push(reply),
+                Err(error) => replies.push(format!("(error) {error}")),
+            }
         }
-        Ok(String::new())
+        Ok(replies.join("\n"))
     }
 }

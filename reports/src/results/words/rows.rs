@@ -159,7 +159,7 @@ impl Remedy {
                 say!("Let clients reload their slot map when a command fails, not only on a timer.")
             }
             Self::LookForOpenSlots => say!(
-                "Look for an open slot with redis-cli --cluster check. A reshard that stops can leave one, in which new keys fail."
+                "Look for an open slot with redrill incident HOST:PORT, which writes a script that closes it. A reshard that stops can leave one, in which new keys fail."
             ),
             Self::Appendonly => {
                 say!("Turn on appendonly, first with CONFIG SET and then in redis.conf.")

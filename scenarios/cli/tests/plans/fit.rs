@@ -185,7 +185,7 @@ fn an_open_slot_is_closed_although_replicas_of_valkey_show_it_too() {
         .replace("redis-7.0", "valkey-9.1")
         .replace("'0-5460'", "'0-5460', importing = '6000'");
     let plan = plan_of(&[("mine.toml", &cluster)], "mine.toml --require loss<=2h");
-    assert_plan(&plan, &["1. Finish the migration"], &[]);
+    assert_plan(&plan, &["1. Move the rest of slot 6000"], &[]);
 }
 
 #[test]

@@ -380,7 +380,7 @@ fn a_failover_waits_until_the_owner_of_a_closed_slot_is_known() {
     let commands = rehearsal.changes()[0].commands.iter().map(String::as_str);
     let steps: Vec<_> = commands.take_while(|line| *line != "}").collect();
     assert!(
-        steps.concat().contains("fix_slots") && steps[steps.len() - 1].ends_with(" pause 2"),
+        steps.concat().contains("move_slots") && steps[steps.len() - 1].ends_with(" pause 2"),
         "{out}"
     );
 }

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::Write;
+use std::net::TcpStream;
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -341,4 +343,109 @@ fn a_lone_node_is_not_emptied_if_its_master_has_as_many_keys_only_in_other_slots
         "{stopped:?}"
     );
     assert_ne!(cluster.send(2, "DBSIZE"), "0");
+}
+
+/// The slot of `{b}`, which node 0 owns.
+const SLOT: u16 = 3300;
+
+/// As `redis-cli` reads them.
+const ODD_KEYS: [&str; 5] = [
+    r#""{b} a""#,
+    r#""{b}\n\x00\xff""#,
+    r#""{b}\"'\\$(x)""#,
+    r#""{b}moved""#,
+    r#""{b}both""#,
+];
+
+impl Cluster {
+    fn set_slot(&self, node: usize, state: &str, other: usize) {
+        let id = self.send(other, "CLUSTER MYID");
+        let command = format!("CLUSTER SETSLOT {SLOT} {state} {id}");
+        assert_eq!(self.send(node, &command), "OK");
+    }
+
+    /// Begins to move [`SLOT`] to node 1.
+    fn open_slot(&self, moved: &[&str]) {
+        self.send(
+            0,
+            &ODD_KEYS.map(|key| format!("SET {key} first")).join("\n"),
+        );
+        self.set_slot(1, "IMPORTING", 0);
+        self.set_slot(0, "MIGRATING", 1);
+        let (port, keys) = (self.ports[1], moved.join(" "));
+        let command = format!("MIGRATE 127.0.0.1 {port} \"\" 0 5000 KEYS {keys}");
+        assert_eq!(self.send(0, &command), "OK");
+    }
+
+    fn odd_values(&self) -> Vec<String> {
+        self.until(1, "CLUSTER INFO", "cluster_state:ok");
+        ODD_KEYS
+            .map(|key| self.send(1, &format!("GET {key}")))
+            .into()
+    }
+}
+
+#[test]
+fn a_slot_is_closed_with_all_its_keys_after_a_stop_and_behind_a_password() {
+    needs!(RedisServer);
+    let cluster = Cluster::start();
+    cluster.open_slot(&ODD_KEYS[3..]);
+    cluster.send(0, &format!("CLUSTER SETSLOT {SLOT} STABLE"));
+    cluster.send(0, "SET {b}both second");
+    assert!(cluster.incident(&[2], &[]).contains(REPAIR));
+    // The default user may not move keys, so the first start stops between the marks and the keys.
+    cluster.send(1, "ACL SETUSER default -restore-asking");
+    assert_eq!(cluster.script(&[]).status.code(), Some(1));
+    for node in 0..NODES {
+        cluster.send(node, r#"ACL SETUSER ops on ">a \"b" ~* +@all"#);
+    }
+    let output = Command::new("sh")
+        .arg(REPAIR)
+        .env("CLI_OPTIONS", "--user ops")
+        .env("REDISCLI_AUTH", "a \"b")
+        .current_dir(cluster.folder.path())
+        .output();
+    assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+    assert_eq!(
+        cluster.odd_values(),
+        ["first", "first", "first", "first", "second"]
+    );
+    let saved = cluster.folder.path().join("replaced-in-slot-3300.txt");
+    cluster.send(
+        1,
+        &fs::read_to_string(saved).unwrap().replace("both", "saved"),
+    );
+    assert_eq!(cluster.send(1, "GET {b}saved"), "first");
+}
+
+#[test]
+fn a_slot_that_only_its_source_has_given_away_goes_to_its_keys() {
+    needs!(RedisServer);
+    let cluster = Cluster::start();
+    cluster.open_slot(&ODD_KEYS);
+    let own = format!("CLUSTER COUNTKEYSINSLOT {SLOT}");
+    assert_eq!(cluster.send(0, &own), "0");
+    cluster.set_slot(0, "NODE", 1);
+    let out = cluster.incident(&[2], &[]);
+    assert!(out.contains(REPAIR) && !out.contains("ADDSLOTS"), "{out}");
+    cluster.passes(&[]);
+    assert_eq!(cluster.odd_values(), ["first"; 5]);
+}
+
+#[test]
+fn a_pause_of_writes_is_an_outage_and_a_client_in_blpop_is_none() {
+    needs!(RedisServer);
+    let cluster = Cluster::start();
+    let mut waiting = TcpStream::connect(("127.0.0.1", cluster.ports[0])).unwrap();
+    waiting.write_all(b"BLPOP {b}list 0\r\n").unwrap();
+    cluster.until(0, "INFO clients", "blocked_clients:1");
+    let out = cluster.incident(&[2], &[]);
+    assert!(!out.to_lowercase().contains("pause"), "{out}");
+    cluster.send(1, "CLIENT PAUSE 600000 WRITE");
+    let out = cluster.incident(&[2], &[]);
+    let paused = format!(
+        "down[writes-paused]: Clients are paused on 127.0.0.1:{}\n",
+        cluster.ports[1]
+    );
+    assert!(out.contains(&paused), "{out}");
 }

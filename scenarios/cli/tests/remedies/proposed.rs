@@ -846,3 +846,35 @@ fn a_running_replica_is_saved_before_the_start_of_any_master() {
         &["Save the data of the replica 192.0.2.4", "Start 192.0.2.2"],
     );
 }
+
+/// The advice if node 1 has this list, in which the owner of slot 7 has this mark, and no other node answers.
+fn of_open_slot(list: &str, mark: &str) -> String {
+    let list = list.replacen(SLOTS[0], &format!("{} {mark}", SLOTS[0]), 1);
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("nodes.txt"), own(1, &list)).unwrap();
+    let out = redrill(folder.path(), &["incident", "nodes.txt"]).out;
+    assert!(!out.contains("--cluster fix"), "{out}");
+    out.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn an_open_slot_goes_to_the_master_that_has_its_moved_keys() {
+    let mark = format!("[7->-{}]", id(4));
+    let moves_to = |node| format!("slot 7 from {} to {}.", address(1), address(node));
+    let with = |flags, master| masters("master") + &line(4, flags, master, "");
+    let empty = of_open_slot(&with("master", None), &mark);
+    assert_in_order(&empty, &["AT RISK", &moves_to(4), "remedy-1.sh"]);
+    let replaced = of_open_slot(&with("slave", Some(2)), &mark);
+    assert_in_order(&replaced, &["DOWN", &moves_to(2), "repair-1.sh"]);
+    let down = of_open_slot(&with("master,fail", None), &mark);
+    assert_in_order(&down, &["DOWN", "Ask redrill again when"]);
+    assert!(!down.contains(".sh"), "{down}");
+}
+
+#[test]
+fn a_slot_that_stays_with_its_source_is_not_called_moved() {
+    let list = masters("master") + &line(4, "slave", Some(1), "");
+    let stays = of_open_slot(&list, &format!("[7->-{}]", id(4)));
+    assert_in_order(&stays, &["Leave slot 7 with 192.0.2.1:6379", "7 STABLE"]);
+    assert!(!stays.contains("MIGRATE"), "{stays}");
+}

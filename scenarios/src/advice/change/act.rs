@@ -251,13 +251,7 @@ impl Act {
                         .until([Fact::Forgot(name.clone())]),
                 ]
             }
-            Self::Import { slots, from } => {
-                let import = Action::Import {
-                    slots: slots.clone(),
-                    from: from.clone(),
-                };
-                vec![step(import).until([Fact::NoOpenSlots])]
-            }
+            Self::Import { slots, from } => vec![super::open_slots::step(node, slots, from)],
             Self::Pod(act) => act.steps(node),
             Self::ByHand(work) => vec![work.step(node)],
         }

@@ -145,7 +145,8 @@ pub(crate) enum Fact {
         slot: u16,
         owner: String,
     },
-    NoOpenSlots,
+    /// It has no mark of a migration on these slots.
+    HasClosed(Vec<SlotRange>),
     PodIsReady,
 }
 
@@ -255,7 +256,7 @@ impl Fact {
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)
             | Self::SeesOwner { .. }
-            | Self::NoOpenSlots
+            | Self::HasClosed(_)
             | Self::PodIsReady => return Vec::new(),
         }]
     }
@@ -292,7 +293,7 @@ impl Fact {
             | Self::CopiedBy(_)
             | Self::KeysAreOn(_)
             | Self::OwnerIsGone(_)
-            | Self::NoOpenSlots
+            | Self::HasClosed(_)
             | Self::PodIsReady => None,
         }
     }

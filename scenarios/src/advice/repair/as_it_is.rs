@@ -261,10 +261,6 @@ pub(crate) fn close_slots(layout: &Layout) -> Option<Change> {
         ));
     }
     let mut change = open_slots::finish(&imports)?;
-    change.cautions.insert(
-        0,
-        "redis-cli --cluster fix may move the keys back to their old master instead.".into(),
-    );
     // Until a replica has heard of the new owner, it claims the slot for its master, and gets no votes for a failover.
     let (last, seconds) = (
         change.tasks.last()?.nodes[0].clone(),

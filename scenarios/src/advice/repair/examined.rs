@@ -151,7 +151,7 @@ impl Examined {
         let numbered = self.remedies.iter().enumerate();
         let each = numbered.map(|(index, AttachedRepair { code, node, repair })| {
             Diagnostic::new(Severity::Note, code.clone(), "")
-                .nodes([node])
+                .nodes(node)
                 .next(repair.step(scripts.remedies.get(index).map(PathBuf::as_path)))
         });
         each.collect()

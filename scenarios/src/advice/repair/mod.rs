@@ -11,6 +11,7 @@ mod moved;
 mod of_lone_nodes;
 pub(crate) mod of_real_cluster;
 pub(crate) mod of_run;
+mod open_slots;
 mod outsiders;
 mod remedies;
 pub(crate) mod script_steps;

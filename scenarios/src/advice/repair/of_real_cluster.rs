@@ -203,6 +203,7 @@ fn of_listed_nodes(
     let mut repairs = of_slots.unwrap_or_default();
     let repairs_slots = !repairs.is_empty();
     repairs.extend(way.remedies.iter().map(repair));
+    repairs.extend(super::open_slots::repair(imported, diagnosis, drill));
     let (further, guard) = if repairs.is_empty() && way.failure.is_none() {
         by_hand(imported)
     } else {

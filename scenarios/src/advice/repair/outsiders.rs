@@ -40,7 +40,15 @@ fn called(name: &str, real: &str) -> Identity {
 
 impl Extended {
     pub(super) fn of(drill: &str, names: &RealNames) -> Option<Self> {
-        let keys = crate::drill::resolved("the imported drill", drill, &[]);
+        Self::with_overrides(drill, names, &[])
+    }
+
+    pub(super) fn with_overrides(
+        drill: &str,
+        names: &RealNames,
+        overrides: &[String],
+    ) -> Option<Self> {
+        let keys = crate::drill::resolved("the imported drill", drill, overrides);
         let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
         layout.real_names.clone_from(names);
         Some(Self {

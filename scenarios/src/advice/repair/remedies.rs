@@ -1,4 +1,5 @@
-//! The usual remedies for a real cluster that serves all slots: forget a ghost, rejoin a lone node, end a resync loop.
+//! The usual remedies for a real cluster that serves all slots: forget a ghost, rejoin a lone node, end a resync loop,
+//! close an open slot.
 //!
 //! They are independent of each other, and each belongs to one diagnostic. During an outage there are none: a node that
 //! seems useless may then have the best copy.
@@ -7,10 +8,10 @@ use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Code, Sentence, codes, sentence};
 
-use super::as_it_is;
 use super::of_run::MOST_NODES;
 use super::outsiders::{Extended, Simulated};
 use super::script_steps::Repair;
+use super::{as_it_is, open_slots};
 use crate::advice::change::Change;
 use crate::advice::rules::dead_ends::lift_buffer_limit;
 use crate::advice::rules::membership::{self, Newcomer};
@@ -25,14 +26,14 @@ use crate::import::facts::resync_loops::{self, ResyncLoop};
 /// More dead nodes share one script, because each costs a run and five lines of the result.
 const MOST_SEPARATE: usize = 3;
 
-const TOO_LARGE: &str = "The cluster is too large for a simulation.";
+pub(super) const TOO_LARGE: &str = "The cluster is too large for a simulation.";
 const NO_LOOP: &str = "A simulation of this cluster does not have the load that fills the buffer.";
 
 #[derive(Clone, Debug)]
 pub(super) struct AttachedRepair {
-    /// The code of its diagnostic, and a node of that.
+    /// The code of its diagnostic, and a node of that if the code can have several diagnostics.
     pub(super) code: Code,
-    pub(super) node: String,
+    pub(super) node: Option<String>,
     pub(super) repair: Repair,
 }
 
@@ -51,6 +52,22 @@ pub(super) fn find(
     if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
         return Vec::new();
     }
+    // Other remedies change roles, which can hide the keys of an open slot.
+    let of_slots = open_slots::repair(imported, diagnosis, drill).map(|repair| AttachedRepair {
+        code: codes::OPEN_SLOTS,
+        node: None,
+        repair,
+    });
+    let of_nodes = of_nodes(imported, diagnosis, drill, progress);
+    of_slots.into_iter().chain(of_nodes).collect()
+}
+
+fn of_nodes(
+    imported: &Imported<'_>,
+    diagnosis: &Diagnosis,
+    drill: &str,
+    progress: &dyn Fn(&str),
+) -> Vec<AttachedRepair> {
     let ghosts = ghosts::find(imported).into_iter();
     let (replaced, mut dead): (Vec<Ghost>, Vec<Ghost>) =
         ghosts.partition(|ghost| ghost.is_replaced);
@@ -129,7 +146,11 @@ impl Search<'_> {
             None => (codes::NODE_NOT_JOINED, short_id(ghosts[0].id)),
         };
         let repair = self.tried(&cluster, change, when)?;
-        Some(AttachedRepair { code, node, repair })
+        Some(AttachedRepair {
+            code,
+            node: Some(node),
+            repair,
+        })
     }
 
     /// Each lone node that can become a replica, with its master. An empty one goes to the shard with the fewest replicas,
@@ -186,7 +207,11 @@ impl Search<'_> {
             cluster.repair(change, when, super::of_lone_nodes::NOT_SIMULATED)
         };
         let code = codes::NODE_NOT_JOINED;
-        Some(AttachedRepair { code, node, repair })
+        Some(AttachedRepair {
+            code,
+            node: Some(node),
+            repair,
+        })
     }
 
     /// All nodes get the limit, because any of them can become a master.
@@ -205,7 +230,7 @@ impl Search<'_> {
         let when = (!found.is_current).then(|| "that still goes on".into());
         Some(AttachedRepair {
             code: codes::REPLICA_NOT_IN_SYNC,
-            node: (*replicas.first()?).to_owned(),
+            node: Some((*replicas.first()?).to_owned()),
             repair: self.cluster.repair(change, when, Simulated::No(NO_LOOP)),
         })
     }

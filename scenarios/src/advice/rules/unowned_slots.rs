@@ -22,6 +22,12 @@ pub(crate) struct Assignment<'a> {
 /// One for each master that gets slots, and for each reason.
 pub(crate) fn find<'a>(imported: &'a Imported<'a>) -> Vec<Assignment<'a>> {
     let mut missing = imported.unowned_slots();
+    missing.remove_all(
+        &imported
+            .handed_over()
+            .map(|handover| handover.slot)
+            .collect(),
+    );
     let masters = running_masters(imported);
     let mut assignments = Vec::new();
     let mut assign = |heir, slots: SlotSet, keys, missing: &mut SlotSet| {

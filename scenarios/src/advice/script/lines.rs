@@ -180,7 +180,7 @@ impl<'a> Lines<'a> {
             Fact::SeesOwner { slot, owner } => {
                 format!("sees_owner {slot} {}", old_id(owner)?)
             }
-            Fact::NoOpenSlots => "no_open_slots".to_owned(),
+            Fact::HasClosed(slots) => format!("has_closed {}", ranges(slots)),
             Fact::PodIsReady => {
                 let pod = self.shell.pod(node);
                 let (set, pod) = pod.ok_or_else(|| UnknownNode(check.node.clone()))?;
@@ -217,10 +217,11 @@ impl<'a> Lines<'a> {
             Action::Send(command) => self.command("send", command)?,
             Action::Try(command) => self.command("try", command)?,
             Action::Sleep { seconds } => vec![format!("pause {seconds}")],
-            Action::Import { .. } => vec![format!(
-                "fix_slots {}",
-                self.shell.address_for_cli(self.shell.index(&step.node)?)
-            )],
+            Action::Import { slots, from } => {
+                let start = format!("move_slots {}", quoted(&self.shell.handle(from)));
+                let slots = slots.iter().map(ToString::to_string);
+                [start].into_iter().chain(slots).collect()
+            }
             Action::CompareKeys { in_table } => {
                 let numbers = in_table
                     .iter()

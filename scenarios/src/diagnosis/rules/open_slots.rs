@@ -1,15 +1,14 @@
 //! ## open-slots
 //!
 //! A slot is marked as migrating or importing, so its keys are on two masters. That is normal during a resharding.
-//! Otherwise finish it, because a failover in this state can hide the keys that have moved. The plan uses
-//! `redis-cli --cluster fix`, which may also move the keys back to their old master.
+//! Otherwise finish it, because a failover in this state can hide the keys that have moved. `redrill incident` writes a
+//! [script](remedies.md#close-an-open-slot) for that.
 //!
-//! It is an outage if only one of the two masters still knows of the migration, or if the target is down. Clients then cannot
-//! reach the keys that have moved.
+//! It is an outage if only one of the two masters still knows of the migration, or if the target is down or has become a
+//! replica. Clients then cannot reach the keys that have moved.
 
-use redrill_node::{NodeFlags, NodeId, Slot, SlotSet};
+use redrill_node::{NodeId, Slot, SlotSet};
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
-use redrill_reports::summary::command_line;
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::words::list;
 
@@ -63,8 +62,8 @@ fn misdirected(imported: &Imported<'_>) -> SlotSet {
     let is_broken = |(slot, target): &&(Slot, NodeId)| {
         imported.find(*target).is_some_and(|target| {
             let imports = target.node.importing.iter().any(|(own, _)| own == slot);
-            let has_answered = imported.known.answered_at.contains_key(&target.node.id);
-            target.is_lost || has_answered && !imports
+            let has_told = imported.known.has_view_of(target.node.id);
+            target.is_lost || target.master.is_some() || has_told && !imports
         })
     };
     moving.filter(is_broken).map(|(slot, _)| *slot).collect()
@@ -102,25 +101,29 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
 }
 
 pub(crate) fn way_out(imported: &Imported<'_>) -> Option<NextStep> {
-    (!reasons(imported).is_empty()).then(|| finish(imported))
+    obstacle(imported).filter(|_| !reasons(imported).is_empty())
 }
 
-/// `redis-cli` refuses while any master is down, because that may own the slot. One that has been replaced does not.
-fn finish(imported: &Imported<'_>) -> NextStep {
-    const FINISH: &str = "If no resharding runs, finish the migration";
-    if imported.has_lost_master() {
-        return NextStep::new(format!(
-            "{FINISH} with redis-cli --cluster fix, once each shard has a master"
-        ));
-    }
-    let mut lost = imported.nodes.iter().filter(|named| named.is_lost);
-    let option = if lost.any(|named| named.has(NodeFlags::MASTER)) {
-        " --cluster-fix-with-unreachable-masters"
-    } else {
-        ""
+/// Why there is no script yet.
+fn obstacle(imported: &Imported<'_>) -> Option<NextStep> {
+    let mut targets = targets(imported).flatten();
+    let when = match targets.find(|target| target.is_lost && target.master.is_none()) {
+        Some(target) => sentence!(
+            "{} runs, or a replica has replaced it",
+            Sentence::node(&target.name)
+        ),
+        None if imported.has_lost_master() => "each shard has a master".into(),
+        None => return None,
     };
-    let address = command_line(&[imported.known.address_to_ask()]);
-    NextStep::new(FINISH).command(format!("redis-cli --cluster fix {address}{option}"))
+    Some(NextStep::new(sentence!(
+        "Ask redrill again when {}. It then writes a script that closes the slot",
+        when
+    )))
+}
+
+fn finish(imported: &Imported<'_>) -> NextStep {
+    let action = "When all slots are served and no resharding runs, get a script for each slot that is still open";
+    obstacle(imported).unwrap_or_else(|| imported.known.ask_all(action))
 }
 
 /// One for each migrating slot; `None` if no list has it.

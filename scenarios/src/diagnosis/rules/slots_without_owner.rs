@@ -57,7 +57,7 @@ pub(crate) fn in_check(known: &RealCluster) -> Option<Diagnostic> {
     } else {
         warning(codes::SOURCES_DISAGREE, title)
     };
-    let caution = "Do not run --cluster fix yet: a replica or a dead master may have their keys.";
+    let caution = "Do not run --cluster fix: a replica or a dead master may have their keys.";
     known
         .check
         .lacks_coverage

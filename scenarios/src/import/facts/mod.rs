@@ -13,6 +13,7 @@ pub(crate) mod lone_copies;
 pub(crate) mod lone_nodes;
 pub(crate) mod lone_shards;
 pub(crate) mod lost_nodes;
+pub(crate) mod migrations;
 pub(crate) mod names;
 mod orphans;
 mod outdated;

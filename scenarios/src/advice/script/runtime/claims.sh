@@ -49,6 +49,7 @@ says_lost_contact() { echo "$node does not reach $2"; }
 says_sees_down() { echo "$node sees $2 as down"; }
 says_not_heard_since() { echo "$2 has not answered $node again"; }
 says_no_open_slots() { echo "$node has no open slot"; }
+says_has_closed() { echo "$node has closed $(slots "$@")"; }
 says_owner_is_gone() { echo "$node reaches no other owner of slot $1"; }
 says_owner_runs() { echo "$node reaches the owner of slot $1"; }
 says_owns() { echo "$node owns $(slots "$@")"; }

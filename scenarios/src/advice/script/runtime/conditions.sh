@@ -110,6 +110,13 @@ not_heard_since() {
       'restarted. Look at the files again, and ask redrill again.'
 }
 no_open_slots() { table || return; only myself; found 'myself[^[]*$'; }
+has_closed() {
+  table || return
+  only ' myself,'
+  reply=$({ each_slot slot "$@"; printf '%s\n' "$reply" | tr ' ' '\n'; } | awk '
+    $1 == "slot" { meant[$2] } /^\[/ && (substr($1, 2) + 0) in meant { print }')
+  [ -z "$reply" ]
+}
 # Sets $reply to the lines of the nodes that own a slot.
 owners_of() {
   table || return

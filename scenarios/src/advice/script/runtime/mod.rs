@@ -17,6 +17,7 @@ macro_rules! after_shared {
             include_str!("conditions.sh"), "\n",
             include_str!("counts.sh"), "\n",
             include_str!("claims.sh"), "\n",
+            include_str!("slots.sh"), "\n",
             include_str!("steps.sh"),
             $("\n", include_str!($file)),+
         )

@@ -22,17 +22,6 @@ send_password() {
   printf %s "${PASSWORD_1:?}" | cli "$node" -x "$config" "$2" "$3" 2>&1 |
     grep -q '^OK'
 }
-# It calls the slots that it is about to fix errors, so only a failure is shown.
-# It refuses while any master is down, also one that has been replaced.
-fix_slots() {
-  table || return
-  option=$(printf '%s\n' "$reply" | awk '
-    $3 ~ /master/ && $3 ~ /fail|noaddr/ { down++; owners += NF > 8 }
-    END { if (down && !owners) print "--cluster-fix-with-unreachable-masters" }')
-  reply=$(cli "$node" --cluster fix "$1" $option 2>&1 </dev/null) && return
-  reply=$(printf '%s\n' "$reply" | tail -n 5 | sed 's/.\[[0-9;]*m//g')
-  return 1
-}
 # tell WORDS...: a word after --type is a command, which stays in one line.
 tell() {
   text=''
@@ -127,7 +116,7 @@ announce() {
     '') what=" Checking that $(claim "$target" "${after:-$before}")." ;;
     'send' | 'try') shift; what=" Sending $(shown "$@") to $target." ;;
     'send_password') what=" Giving $target the password." ;;
-    'fix_slots') what=" Running redis-cli --cluster fix on $target." ;;
+    'move_slots') what=" Moving $(shift 2; slots "$@") from $2 to $target." ;;
     'compare_keys') what=" Counting the keys of $target." ;;
     'pause') what=" Waiting for $2 s." ;;
     *) what=" Running kubectl for $target." ;;

@@ -270,11 +270,6 @@ impl<'a> Shell<'a> {
         }
     }
 
-    fn address(&self, node: usize) -> String {
-        let (host, port) = self.contact(node);
-        format!("{host}:{port}")
-    }
-
     /// The start of a command for a node.
     pub(crate) fn cli(&self, node: usize) -> String {
         if let Some((set, pod)) = self.pod(node) {

@@ -27,10 +27,34 @@ pub(super) fn outline(change: &Change) -> Vec<Sentence> {
             } else {
                 Sentence::node(&step.node)
             };
+            if let Action::Import { from, .. } = &step.action {
+                lines.extend(import(&prompt, from));
+            }
             lines.extend(command(&step).map(|command| sentence!("{}> {}", prompt, command)));
         }
     }
     lines
+}
+
+/// For each slot.
+fn import(target: &Sentence, source: &str) -> [Sentence; 4] {
+    let source = Sentence::node(source);
+    [
+        sentence!(
+            "{}> CLUSTER SETSLOT <slot> IMPORTING <id of source>",
+            target
+        ),
+        sentence!(
+            "{}> CLUSTER SETSLOT <slot> MIGRATING <id of target>",
+            source
+        ),
+        sentence!("{}> MIGRATE <each key of CLUSTER GETKEYSINSLOT>", source),
+        sentence!(
+            "{}, {}> CLUSTER SETSLOT <slot> NODE <id of target>",
+            target,
+            source
+        ),
+    ]
 }
 
 /// The title of a change names the work of people and of `kubectl`.
@@ -41,8 +65,8 @@ fn command(step: &Step) -> Option<Sentence> {
             shown.extend((words.len() > MOST_WORDS).then(|| "...".into()));
             Some(Sentence::join(shown, " "))
         }
-        Action::Import { .. } => Some("redis-cli --cluster fix".into()),
         Action::None
+        | Action::Import { .. }
         | Action::Sleep { .. }
         | Action::CompareKeys { .. }
         | Action::Pod(_)

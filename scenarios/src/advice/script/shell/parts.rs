@@ -81,14 +81,6 @@ impl Shell<'_> {
             .copied()
     }
 
-    /// `HOST:PORT` for the `redis-cli` that we use for this node.
-    pub(crate) fn address_for_cli(&self, node: usize) -> String {
-        match self.pod(node) {
-            Some(_) => format!("127.0.0.1:{}", self.scenario.cluster.nodes[node].port),
-            None => self.address(node),
-        }
-    }
-
     /// The definitions of the functions that reach pods. They pass their input on.
     pub(crate) fn pod_functions(&self) -> IndexSet<String> {
         let sets = self.scenario.deployment.stateful_sets();
