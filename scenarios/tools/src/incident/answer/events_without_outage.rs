@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::read::dates;
 use crate::incident::rules::rule_result::Finding;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::wording::merged_lines::Statement;
@@ -151,7 +150,7 @@ impl Analysis {
         let mut finding = (self.no_quorum(from_ms, to_ms).map(|quorum| quorum.finding))
             .or_else(|| self.storm(event))
             .or_else(|| Some(self.finding_of_statement(self.worst_first(event.iter()).first()?)))?;
-        let (day, time) = (self.day(from_ms), dates::time_of_day(from_ms));
+        let (day, time) = (self.day(from_ms), self.time_of_day(from_ms));
         finding.sentence = format!(
             "At another time (--at \"{day} {}\"): {}",
             &time[..8],

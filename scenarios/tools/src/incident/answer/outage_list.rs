@@ -8,7 +8,6 @@ use redrill_reports::diagnostics::Diagnostic;
 use tiny_sort::stable::sort_by;
 
 use super::report_sections::Incident;
-use crate::incident::read::dates;
 use crate::incident::read::error::IncidentError;
 use crate::incident::read::knowledge::Knowledge;
 use crate::incident::read::logs::{Logs, keep_cluster};
@@ -31,8 +30,8 @@ pub struct Incidents {
 /// An outage in the list of all outages.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Outage {
-    /// When it began, by the clocks of the servers, ms.
-    from_ms: i64,
+    /// When it began, by the clocks of the servers.
+    time: String,
     day: String,
     /// The longest time for which the logs prove that a shard was down. It may have been longer.
     pub lasted_ms: f64,
@@ -62,7 +61,7 @@ impl Outage {
     /// The time of the day, as `05:00:36.374`.
     #[must_use]
     pub fn time(&self) -> String {
-        dates::time_of_day(self.from_ms)
+        self.time.clone()
     }
 }
 
@@ -165,9 +164,8 @@ impl Incidents {
     /// [`IncidentError::NoTime`]
     pub fn other_event_at(&self, time: &str) -> Result<Option<Incident>, IncidentError> {
         let nearest = self.nearest(time)?;
-        Ok(self
-            .analysis
-            .explain_event(|ms| dates::given(time, ms), nearest.apart_ms))
+        let on_day_of = |ms| self.analysis.input.clock_changes.given(time, ms);
+        Ok(self.analysis.explain_event(on_day_of, nearest.apart_ms))
     }
 
     /// The index of the outage at a time, or of the one that is nearest to it.
@@ -180,7 +178,7 @@ impl Incidents {
 
     /// A time without a day is on the day on which an outage is nearest to it.
     pub(crate) fn nearest(&self, time: &str) -> Result<Nearest, IncidentError> {
-        let on_day_of = |ms| dates::given(time, ms);
+        let on_day_of = |ms| self.analysis.input.clock_changes.given(time, ms);
         let without_outage = Nearest {
             at_ms: on_day_of(self.analysis.span_ms().1)
                 .ok_or_else(|| IncidentError::NoTime(time.to_owned()))?,
@@ -239,7 +237,7 @@ fn outage(analysis: &Analysis, episode: &Episode) -> Outage {
         .iter()
         .filter(|it| it.is_outage() && episode.downs.is_empty());
     Outage {
-        from_ms: episode.from_ms,
+        time: analysis.time_of_day(episode.from_ms),
         day: analysis.day(episode.from_ms),
         lasted_ms: episode.least_ms() as f64,
         is_open: episode.is_open(),

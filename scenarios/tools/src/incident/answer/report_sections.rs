@@ -199,13 +199,16 @@ impl Analysis {
             || self.unknown_everywhere(),
             |episode| self.unknown(episode),
         ));
+        let told_ms = episode
+            .map(|episode| (episode.from_ms, episode.to_ms))
+            .or_else(|| {
+                let event = event.or_else(|| self.worst_event(&remarks))?;
+                Some(events_without_outage::span_ms(event))
+            });
+        diagnostics.extend(told_ms.and_then(|(from_ms, to_ms)| self.clock_change(from_ms, to_ms)));
         sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
         story.extend(elsewhere);
-        let told = || Some(event.or_else(|| self.worst_event(&remarks))?[0].at_ms());
-        let began_ms = episode
-            .map(|it| it.from_ms)
-            .or_else(told)
-            .unwrap_or(from_ms);
+        let began_ms = told_ms.map_or(from_ms, |(began_ms, _)| began_ms);
         let downs = episode.iter().flat_map(|it| &it.downs);
         let losses: Vec<_> = downs
             .filter_map(|down| self.loss(down))
@@ -248,9 +251,9 @@ impl Analysis {
             title: format!(
                 "{}, {}",
                 self.day(began_ms),
-                &dates::time_of_day(began_ms)[..8]
+                &self.time_of_day(began_ms)[..8]
             ),
-            name: dates::file_name(began_ms),
+            name: dates::file_name(self.input.clock_changes.local_ms(began_ms)),
             day: self.day(began_ms),
             episode: index,
             trace,

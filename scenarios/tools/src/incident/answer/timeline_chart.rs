@@ -4,8 +4,8 @@ use litemap::LiteMap;
 use redrill_reports::html::{Bar, BarKind, Lane, Timeline};
 use tiny_sort::stable::{sort_by, sort_by_key};
 
+use crate::incident::read::Role;
 use crate::incident::read::processes::is_of_start;
-use crate::incident::read::{Role, dates};
 use crate::incident::timeline::analysis::{AFTER_MS, Analysis};
 use crate::incident::timeline::nodes::Who;
 use crate::incident::timeline::outages::Episode;
@@ -114,7 +114,7 @@ impl Analysis {
             (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name))
         });
         Timeline {
-            times: [from_ms, from_ms.midpoint(to_ms), to_ms].map(dates::time_of_day),
+            times: [from_ms, from_ms.midpoint(to_ms), to_ms].map(|ms| self.time_of_day(ms)),
             lanes,
             left_out,
         }

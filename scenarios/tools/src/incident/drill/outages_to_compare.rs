@@ -7,7 +7,6 @@ use redrill_reports::measures::Measures;
 use redrill_reports::summary::{ON_CLUSTER, Summary};
 
 use crate::incident::answer::outage_list::Incidents;
-use crate::incident::read::dates;
 use crate::incident::read::error::IncidentError;
 use crate::incident::read::knowledge::Knowledge;
 use crate::incident::rules::drill_comparison::Prediction;
@@ -84,7 +83,7 @@ impl Incidents {
     /// If the drill has several outages, as many are compared.
     fn scope_at(&self, time: &str, runs: &[&Measures]) -> Result<Scope<'_>, IncidentError> {
         let (analysis, nearest) = (&self.analysis, self.nearest(time)?);
-        let when = |ms| format!("{}, {}", analysis.day(ms), &dates::time_of_day(ms)[..8]);
+        let when = |ms| format!("{}, {}", analysis.day(ms), &analysis.time_of_day(ms)[..8]);
         let Some(first) = nearest.outage.filter(|_| nearest.apart_ms <= NEAR_MS) else {
             let (minutes, when) = (NEAR_MS / 60_000, when(nearest.at_ms));
             return Ok(Scope {

@@ -145,6 +145,14 @@ pub(crate) fn is_same_day(one_ms: i64, other_ms: i64) -> bool {
     one_ms.div_euclid(DAY_MS) == other_ms.div_euclid(DAY_MS)
 }
 
+pub(super) fn year(at_ms: i64) -> i32 {
+    date_of(at_ms).year()
+}
+
+pub(super) fn midnight_ms(date: Date) -> i64 {
+    date.midnight().assume_utc().unix_timestamp() * 1000
+}
+
 fn date_of(at_ms: i64) -> Date {
     let at = OffsetDateTime::from_unix_timestamp(at_ms.div_euclid(1000));
     at.unwrap_or(OffsetDateTime::UNIX_EPOCH).date()
@@ -153,7 +161,7 @@ fn date_of(at_ms: i64) -> Date {
 fn day_ms(year: i64, month: Month, day: i64) -> Option<i64> {
     let day = u8::try_from(day).ok()?;
     let date = Date::from_calendar_date(i32::try_from(year).ok()?, month, day).ok()?;
-    Some(date.midnight().assume_utc().unix_timestamp() * 1000)
+    Some(midnight_ms(date))
 }
 
 fn month(name: &[u8]) -> Option<Month> {

@@ -3,6 +3,7 @@
 mod csv_columns;
 mod cut_lines;
 pub(super) mod dates;
+pub(super) mod daylight_saving;
 pub(super) mod error;
 mod file_formats;
 mod json_records;
@@ -17,7 +18,7 @@ mod pastes;
 pub(super) mod processes;
 pub(crate) mod slowlog;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 
@@ -29,6 +30,7 @@ use redrill_sim::server_lines::unimportant::is_unimportant;
 use redrill_sim::server_lines::words::{Ending, Said};
 use rustc_hash::FxBuildHasher;
 
+use daylight_saving::{ClockChanges, HOUR_MS};
 use error::IncidentError;
 use file_formats::Scanner;
 use line_prefixes::{Entry, Precision};
@@ -45,7 +47,7 @@ pub(crate) use pastes::CONTAINER_PIDS;
 /// A line of a server. A long log has millions, so it is small.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Line {
-    /// See [`dates`].
+    /// See [`dates`] and [`daylight_saving`].
     pub(crate) at_ms: i64,
     pub(crate) said: Said,
     pub(crate) hint: Option<Hint>,
@@ -160,6 +162,9 @@ pub(crate) struct Input {
     /// The number of lines that servers wrote.
     pub(crate) count: u64,
     pub(crate) lacks_years: bool,
+    pub(crate) clock_changes: ClockChanges,
+    /// The start of each hour with a line, in local time.
+    hours_ms: BTreeSet<i64>,
 }
 
 /// The streams by the path of their log and their label. A pipe has no path, but its number.
@@ -213,10 +218,17 @@ impl Input {
             input.complete_ids(&mut stream.lines);
         }
         streams.retain(|_, stream| !stream.lines.is_empty());
-        let logs = streams
+        let mut logs: Vec<Stream> = streams
             .into_values()
-            .flat_map(|stream| pastes::split(stream, &breaks));
-        Ok((input, logs.map(Stream::in_order).collect()))
+            .flat_map(|stream| pastes::split(stream, &breaks))
+            .map(Stream::oldest_first)
+            .collect();
+        input.clock_changes = ClockChanges::remove(&mut logs, &input.hours_ms);
+        for log in &mut logs {
+            in_order(&mut log.lines);
+            keep_first_crashes(&mut log.lines);
+        }
+        Ok((input, logs))
     }
 
     /// Any file can have the whole id, so this is done after all are read.
@@ -265,6 +277,10 @@ impl Input {
     fn line(&mut self, file: u16, number: u32, entry: &Entry<'_>) -> Line {
         self.count += 1;
         self.lacks_years |= entry.precision == Precision::NoYear;
+        if matches!(entry.precision, Precision::Whole | Precision::NoYear) {
+            self.hours_ms
+                .insert(entry.at_ms - entry.at_ms.rem_euclid(HOUR_MS));
+        }
         let read = self.known.read(entry.text).map(|said| match said {
             // A replica without masterauth sends no AUTH, so it is the next command that fails.
             Said::CopyFailed | Said::Remark(Remark::HandshakeFails)
@@ -349,7 +365,7 @@ impl Stream {
         }
     }
 
-    fn in_order(mut self) -> Self {
+    fn oldest_first(mut self) -> Self {
         for lines in self.lines.chunk_by_mut(|one, other| one.file == other.file) {
             give_zones(lines);
             // Lines of the same millisecond keep their order, so we must know which way the file runs.
@@ -360,8 +376,6 @@ impl Stream {
                 lines.reverse();
             }
         }
-        in_order(&mut self.lines);
-        keep_first_crashes(&mut self.lines);
         self
     }
 }

@@ -1,7 +1,7 @@
 //! ## not-in-logs
 //!
 //! The logs leave something open. Each question says which log or option would answer it. Servers do not log their
-//! node-timeout, and they log their own node id only at their start.
+//! node-timeout or their time zone, and they log their own node id only at their start.
 
 use redrill_reports::diagnostics::{Diagnostic, Sentence, Severity};
 use redrill_sim::server_lines::words::Said;
@@ -84,6 +84,25 @@ impl Analysis {
             ));
         }
         unknown
+    }
+
+    /// Daylight saving time began or ended between two times.
+    pub(crate) fn clock_change(&self, from_ms: i64, to_ms: i64) -> Option<Diagnostic> {
+        let change = self.input.clock_changes.between(from_ms, to_ms)?;
+        let hour = &dates::time_of_day(change.hour_ms)[..5];
+        Some(if change.is_skipped {
+            question(
+                format!("whether the clocks skipped the hour from {hour} for daylight saving time"),
+                "Some time zones did on that day, and no log has a line in that hour. So the \
+                 lengths leave it out. If the clocks did not change, as in UTC, it all lasted one \
+                 hour longer.",
+            )
+        } else {
+            note(
+                format!("the clocks went back to {hour}, at the end of daylight saving time"),
+                "Times are as in the logs, and lengths are corrected.",
+            )
+        })
     }
 
     /// They are too short to count as an outage, but may be the start of one.
@@ -183,7 +202,7 @@ impl Analysis {
                 format!("whether {name} was paused, cut off or dead"),
                 format!(
                     "Its last line before is from {}. The metrics of its host would show it.",
-                    dates::time_of_day(last.at_ms)
+                    self.time_of_day(last.at_ms)
                 ),
             ),
         })

@@ -12,7 +12,6 @@ use redrill_sim::server_lines::phrases::Known;
 use redrill_sim::server_lines::words::Said;
 
 use super::codes;
-use crate::incident::read::dates;
 use crate::incident::timeline::analysis::Analysis;
 use crate::incident::timeline::nodes::Mixed;
 use crate::incident::wording::single_lines::ending_in_words;
@@ -96,7 +95,7 @@ impl Analysis {
         let evidence = shown.iter().map(|(words, line)| {
             format!(
                 "At {}, a node {words}. [{}]",
-                dates::time_of_day(line.at_ms),
+                self.time_of_day(line.at_ms),
                 self.place(line)
             )
         });

@@ -85,6 +85,7 @@ impl Analysis {
             .commands_in_any_zone(who, missed_ms)
             .filter(|(_, own_ms)| *own_ms == zone_ms)
             .max_by_key(|(command, _)| command.took_ms)?;
+        let zone_ms = zone_ms + self.input.clock_changes.local_ms(missed_ms) - missed_ms;
         Some(Stall {
             took_ms: command.took_ms,
             cause: StallCause::Command { command, zone_ms },

@@ -27,10 +27,16 @@ impl Analysis {
     }
 
     pub(crate) fn time(&self, sign: Sign) -> String {
-        dates::time_of_day(sign.at_ms())
+        self.time_of_day(sign.at_ms())
+    }
+
+    /// As the servers have logged it.
+    pub(crate) fn time_of_day(&self, at_ms: i64) -> String {
+        dates::time_of_day(self.input.clock_changes.local_ms(at_ms))
     }
 
     pub(crate) fn day(&self, at_ms: i64) -> String {
+        let at_ms = self.input.clock_changes.local_ms(at_ms);
         match self.input.lacks_years {
             true => dates::day_without_year(at_ms),
             false => dates::day(at_ms),

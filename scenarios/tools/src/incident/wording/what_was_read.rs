@@ -13,8 +13,9 @@ pub(crate) const MOST: usize = 3;
 impl Analysis {
     pub(crate) fn span(&self) -> String {
         let (first_ms, last_ms) = self.span_ms();
-        let time = |ms| dates::time_of_day(ms)[..8].to_owned();
-        let until = match dates::is_same_day(first_ms, last_ms) {
+        let time = |ms| self.time_of_day(ms)[..8].to_owned();
+        let local_ms = |ms| self.input.clock_changes.local_ms(ms);
+        let until = match dates::is_same_day(local_ms(first_ms), local_ms(last_ms)) {
             true => time(last_ms),
             false => format!("{} {}", self.day(last_ms), time(last_ms)),
         };
