@@ -73,13 +73,32 @@ impl LogFile {
         since.map_or(0, |since| since.as_millis() as i64)
     }
 
-    /// Its text in UTF-8.
+    /// Its text in UTF-8. A file with the data of a server has none.
     pub(super) fn open(&self) -> io::Result<Box<dyn BufRead>> {
-        match self.is_standard_input() {
-            true => decoded(BufReader::with_capacity(BUFFER, io::stdin())),
-            false => decoded(BufReader::with_capacity(BUFFER, File::open(&self.path)?)),
+        let mut text = if self.is_standard_input() {
+            decoded(BufReader::with_capacity(BUFFER, io::stdin()))?
+        } else {
+            decoded(BufReader::with_capacity(BUFFER, File::open(&self.path)?))?
+        };
+        if is_data(text.fill_buf()?) {
+            return Ok(Box::new(io::empty()));
         }
+        Ok(text)
     }
+}
+
+/// Whether it is the start of a snapshot or of an append-only file. These can have gigabytes, and values that look like logs.
+fn is_data(start: &[u8]) -> bool {
+    let digits_after = |mark: &[u8]| {
+        let rest = start.strip_prefix(mark)?;
+        let count = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        (count > 0).then(|| &rest[count..])
+    };
+    let is_snapshot = digits_after(b"REDIS00").is_some() || digits_after(b"VALKEY0").is_some();
+    // `aof-timestamp-enabled` puts a time before the first command.
+    is_snapshot
+        || digits_after(b"*").is_some_and(|rest| rest.starts_with(b"\r\n$"))
+        || digits_after(b"#TS:").is_some()
 }
 
 fn decoded(mut file: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
