@@ -23,17 +23,17 @@ pub(crate) fn parse(text: &[u8]) -> Option<(i64, &[u8])> {
             let (clock_ms, rest) = clock(rest.strip_prefix(b" ")?)?;
             Some((day_ms(year, month, number)? + clock_ms, rest))
         }
-        ([b'-', ..], 1970..=9999) => iso(text),
+        ([separator @ (b'-' | b'/'), ..], 1970..=9999) => iso(text, *separator),
         (_, 1_000_000_000_000..=99_999_999_999_999) => Some((number, rest)),
         _ => None,
     }
 }
 
-/// `2026-12-24T05:00:36.374Z`. The time zone is ignored, as servers do not log theirs.
-fn iso(text: &[u8]) -> Option<(i64, &[u8])> {
+/// `2026-12-24T05:00:36.374Z` or `2026/12/24 05:00:36`. The time zone is ignored, as servers do not log theirs.
+fn iso(text: &[u8], separator: u8) -> Option<(i64, &[u8])> {
     let (year, rest) = digits(text)?;
-    let (month, rest) = digits(rest.strip_prefix(b"-")?)?;
-    let (day, rest) = digits(rest.strip_prefix(b"-")?)?;
+    let (month, rest) = digits(rest.strip_prefix(&[separator])?)?;
+    let (day, rest) = digits(rest.strip_prefix(&[separator])?)?;
     let month = Month::try_from(u8::try_from(month).ok()?).ok()?;
     let rest = rest
         .strip_prefix(b"T")
@@ -45,11 +45,16 @@ fn iso(text: &[u8]) -> Option<(i64, &[u8])> {
     Some((day_ms(year, month, day)? + clock_ms, &rest[zone.count()..]))
 }
 
-/// `Dec 24 05:00:36` of syslog and journald, or `24 Dec 05:00:36.374` of Redis 3 and 4. To put lines in order, they get the
-/// last year in which the time is not after `latest_ms`.
+/// `Dec 24 05:00:36` of syslog and journald, `I1224 05:00:36.374` of klog, or `24 Dec 05:00:36.374` of Redis 3 and 4. To put
+/// lines in order, they get the last year in which the time is not after `latest_ms`.
 pub(crate) fn without_year(text: &[u8], latest_ms: i64) -> Option<(i64, &[u8])> {
     let (month, day, rest) = match digits(text) {
         Some((day, rest)) => (month(rest.get(1..4)?)?, day, rest.get(4..)?),
+        None if text.get(..5).is_some_and(is_of_klog) => {
+            let (number, rest) = digits(&text[1..])?;
+            let month = Month::try_from(u8::try_from(number / 100).ok()?).ok()?;
+            (month, number % 100, rest)
+        }
         None => {
             let month = month(text.get(..3)?)?;
             let (day, rest) = digits(text.get(3..)?.trim_ascii_start())?;
@@ -65,6 +70,20 @@ pub(crate) fn without_year(text: &[u8], latest_ms: i64) -> Option<(i64, &[u8])> 
         (at_ms <= latest_ms + DAY_MS).then_some(at_ms)
     })?;
     Some((at_ms, rest))
+}
+
+/// klog begins a line with its level, the month and the day.
+pub(super) fn is_of_klog(word: &[u8]) -> bool {
+    matches!(
+        word,
+        [
+            b'I' | b'W' | b'E' | b'F',
+            b'0' | b'1',
+            b'0'..=b'9',
+            b'0'..=b'3',
+            b'0'..=b'9'
+        ]
+    )
 }
 
 /// `05:00:36.374` or `05:00:36`.

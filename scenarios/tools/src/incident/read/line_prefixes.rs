@@ -1,5 +1,5 @@
 //! Splits a line into what the server wrote and what a collector such as `kubectl`, `docker compose` or journald put before
-//! it.
+//! it. We know no prefix: the line begins at the process id of its server, and any date before that can stand in for its own.
 
 use memchr::memchr_iter;
 use memchr::memmem::find;
@@ -46,7 +46,7 @@ pub(crate) enum Precision {
 }
 
 /// The longest text that a collector puts before a line.
-const LONGEST_PREFIX: usize = 1000;
+const LONGEST_PREFIX: usize = 10_000;
 
 /// Valkey 9.1 writes why it cannot use the processor's clock to standard error, without a line end. That is no name of a node.
 const UNFINISHED_LINE: &[u8] = b"monotonic: ";
@@ -117,7 +117,7 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// `20867:M 24 Dec 2026 05:00:36.374 * Text`
+    /// `20867:M 24 Dec 2026 05:00:36.374 * Text`, or `20867:M Text` behind a date.
     fn usual(line: &'a [u8], latest_ms: i64) -> Option<Self> {
         let start = &line[..line.len().min(LONGEST_PREFIX)];
         memchr_iter(b':', start).find_map(|colon| {
@@ -129,18 +129,48 @@ impl<'a> Entry<'a> {
                 _ => return None,
             };
             let (prefix, pid) = pid_at_end(&line[..colon])?;
-            let (at_ms, precision, rest) = date(&line[colon + 3..], latest_ms)?;
-            // After the date comes the level: `. - * #`.
-            let [b' ', level, b' ', text @ ..] = rest else {
-                return None;
-            };
+            let rest = &line[colon + 3..];
+            let entry = Self::dated(pid, rest, latest_ms)
+                .or_else(|| Self::dated_by_prefix(prefix, pid, rest, latest_ms))?;
             Some(Self {
                 prefix,
                 role,
-                precision,
-                is_notice: *level != b'#',
-                ..Self::bare(pid, at_ms, text)
+                ..entry
             })
+        })
+    }
+
+    /// `24 Dec 2026 05:00:36.374 * Text`
+    fn dated(pid: u32, rest: &'a [u8], latest_ms: i64) -> Option<Self> {
+        let (at_ms, precision, rest) = date(rest, latest_ms)?;
+        // After the date comes the level: `. - * #`.
+        let [b' ', level, b' ', text @ ..] = rest else {
+            return None;
+        };
+        Some(Self {
+            precision,
+            is_notice: *level != b'#',
+            ..Self::bare(pid, at_ms, text)
+        })
+    }
+
+    /// `* Text` or `Text`: a program that wraps the server has replaced the date by its own.
+    fn dated_by_prefix(prefix: &[u8], pid: u32, rest: &'a [u8], latest_ms: i64) -> Option<Self> {
+        let text = match rest {
+            [b'.' | b'-' | b'*' | b'#', b' ', text @ ..] => text,
+            // A digit begins a date that is cut.
+            [first, ..] if first.is_ascii_alphabetic() => rest,
+            _ => return None,
+        };
+        // `node1:M` and `10.0.0.1:M` are prose.
+        if prefix.last()?.is_ascii_alphabetic() || prefix.ends_with(b".") {
+            return None;
+        }
+        let (at_ms, precision, _) = first_date(prefix, latest_ms)?;
+        Some(Self {
+            precision,
+            is_notice: !rest.starts_with(b"#"),
+            ..Self::bare(pid, at_ms, text)
         })
     }
 
@@ -176,7 +206,9 @@ impl<'a> Entry<'a> {
     /// `Dec 24 05:00:36 host redis[20867]: Text`, as servers with `syslog-enabled` write it. Also a line of the kernel
     /// that says whose process it killed.
     fn syslog(line: &'a [u8], latest_ms: i64) -> Option<Self> {
-        let (at_ms, precision, rest) = date(line, latest_ms)?;
+        // Logs come with megabytes of other programs' lines, and the search for a date is slow.
+        find(line, b"]: ").or_else(|| find(line, b" kernel"))?;
+        let (at_ms, precision, rest) = first_date(line, latest_ms)?;
         let mut words = rest.splitn(4, |byte| *byte == b' ');
         let (_, host, from, text) = (words.next()?, words.next()?, words.next()?, words.next()?);
         Some(Self {
@@ -205,6 +237,13 @@ fn date(text: &[u8], latest_ms: i64) -> Option<(i64, Precision, &[u8])> {
         let (at_ms, rest) = dates::without_year(text, latest_ms)?;
         Some((at_ms, Precision::NoYear, rest))
     })
+}
+
+/// The first word that begins a date.
+fn first_date(text: &[u8], latest_ms: i64) -> Option<(i64, Precision, &[u8])> {
+    (0..text.len().min(LONGEST_PREFIX))
+        .filter(|start| *start == 0 || !text[start - 1].is_ascii_alphanumeric())
+        .find_map(|start| date(&text[start..], latest_ms))
 }
 
 fn pid_at_end(text: &[u8]) -> Option<(&[u8], u32)> {

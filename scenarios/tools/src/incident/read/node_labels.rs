@@ -2,8 +2,7 @@
 
 use std::borrow::Cow;
 
-use memchr::memmem::find;
-
+use super::dates;
 use super::open_files::without_rotation;
 
 /// The fields that name a node, each with the names that collectors use for it. Names are in lower case and have only
@@ -115,21 +114,27 @@ impl<'a> Fields<'a> {
 }
 
 impl Label {
-    /// The label in the text before a line: `key="value"` as Loki prints it, or the first word that is no date and no
-    /// decoration.
+    /// The label in the text before a line: a `key=value` that names a node, or else the first word that can be a name.
     pub(super) fn of_prefix(prefix: &[u8], wanted: Option<&str>) -> Self {
-        if find(prefix, b"=\"").is_some() {
-            let prefix = String::from_utf8_lossy(prefix);
+        let prefix = String::from_utf8_lossy(prefix);
+        if prefix.contains('=') {
             let mut fields = Fields::new(wanted);
             for pair in prefix.split([',', '{', '}', ' ']) {
                 if let Some((key, value)) = pair.split_once('=') {
                     fields.add("", key, value.trim_matches('"').into());
                 }
             }
-            return fields.label();
+            let label = fields.label();
+            if !label.name.is_empty() {
+                return label;
+            }
         }
-        let mut words = prefix.split(|byte| b" \t|\"".contains(byte));
-        let word = String::from_utf8_lossy(words.find(|word| is_name(word)).unwrap_or_default());
+        // After its date, klog names the code that wrote the line.
+        let is_end = |word: &str| word.contains('=') || dates::is_of_klog(word.as_bytes());
+        let mut words = prefix
+            .split([' ', '\t', '|', '"'])
+            .take_while(|word| !is_end(word));
+        let word = words.find(|word| is_name(word)).unwrap_or_default();
         let word = word.trim_matches(['[', ']']);
         // `kubectl logs --prefix` writes pod/NAME/CONTAINER.
         let pod = word
@@ -154,13 +159,16 @@ fn file_of_grep(word: &str) -> &str {
     file.strip_suffix(end).unwrap_or(word)
 }
 
-fn is_name(word: &[u8]) -> bool {
-    const NO_NAMES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun UTC stdout stderr F P > {} ` ```";
-    let is_address = word.iter().filter(|byte| **byte == b'.').count() == 3;
-    let is_time = word
-        .iter()
-        .all(|it| it.is_ascii_digit() || b":.,-+TZ/[]".contains(it));
-    (is_address || !is_time) && !NO_NAMES.split(' ').any(|it| it.as_bytes() == word)
+/// What changes from line to line is no name: a time, a counter, a level or a stream.
+fn is_name(word: &str) -> bool {
+    const NO_NAMES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun AM PM UTC F P stdout stderr \
+                            debug info notice warn warning error";
+    let is_address = word.matches('.').count() == 3;
+    let has_letter = word.contains(|letter: char| letter.is_alphabetic() && !"TZ".contains(letter));
+    let bare = word.trim_matches(|letter: char| !letter.is_alphanumeric());
+    let mut others = NO_NAMES.split(' ');
+    (is_address || has_letter)
+        && !others.any(|other| other.len() > 1 && other.eq_ignore_ascii_case(bare) || other == bare)
 }
 
 #[cfg(test)]
@@ -190,6 +198,11 @@ mod tests {
             ("logs/n0.log:31:", "logs/n0.log"),
             ("logs/n0.log-30-", "logs/n0.log"),
             ("31:", ""),
+            (" 57  I0304 11:20:10.294825 7 main.go:55] ", ""),
+            ("n1 | W0304 11:20:10.294825 ", "n1"),
+            ("#12 2026/03/04 11:20:10 PM [WARN] n1: ", "n1"),
+            ("level=info host=n1 msg=", "n1"),
+            ("n1 | level=info msg=\"", "n1"),
         ] {
             assert_eq!(
                 Label::of_prefix(prefix.as_bytes(), None).name,
