@@ -38,20 +38,30 @@ pub(crate) struct SlowCommand {
     /// In capitals.
     pub(crate) name: String,
     pub(crate) key: Option<String>,
+    /// Whether it is a `MIGRATE` of several keys.
+    pub(crate) moves_several_keys: bool,
 }
 
-/// As `redis-cli` prints the reply into a terminal, or into a file.
+/// As `redis-cli` prints the reply into a terminal or into a file, also with `--cluster call`.
 pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     let mut all = Vec::new();
     let (mut server, mut words) = (Server::default(), Vec::new());
-    let mut has_sizes = false;
+    let (mut has_sizes, mut is_call) = (false, false);
     for line in text.lines() {
         let line = line.trim_start_matches(['>', ' ', '\t']).trim_end();
-        if let Some(asked) = prompt(line).or_else(|| command_line(line)) {
+        let is_heading = line.contains("Calling") && is_request(line);
+        if let Some(asked) = prompt(line)
+            .or_else(|| command_line(line))
+            .or(is_heading.then(Server::default))
+        {
             all.extend(in_words(server, &words));
             (server, words) = (asked, Vec::new());
             // The other lists of COMMANDLOG look the same, but have bytes in place of a time.
             has_sizes = line.to_ascii_lowercase().contains(" large-");
+            is_call = is_heading;
+        } else if let Some((asked, id)) = start_of_reply(line, is_call).filter(|_| !has_sizes) {
+            all.extend(in_words(server, &words));
+            (server, words) = (asked, vec![id]);
         } else if !has_sizes && (!line.is_empty() || ends_with_name(&words)) {
             words.push(bare(line));
         }
@@ -60,11 +70,25 @@ pub(super) fn in_text(text: &str) -> Vec<SlowCommand> {
     all
 }
 
+fn is_request(line: &str) -> bool {
+    let line = line.to_ascii_lowercase();
+    line.contains("slowlog get") || line.contains("commandlog get")
+}
+
+/// `--cluster call` prints each node before the first word of its reply: `192.0.2.1:7000: 81`. Without the heading of that
+/// output, a host name could be a part of a value.
+fn start_of_reply(line: &str, is_call: bool) -> Option<(Server, &str)> {
+    let (address, id) = line.rsplit_once(':')?;
+    let (server, id) = (server_at(address)?, id.trim_start());
+    let is_id = line.ends_with(':') || line.contains(": ") && id.parse::<u64>().is_ok();
+    (is_id && (is_call || server.ip.is_some())).then_some((server, id))
+}
+
 /// Such as `$ valkey-cli -p 7000 COMMANDLOG GET 10 SLOW`.
 fn command_line(line: &str) -> Option<Server> {
     let line = line.to_ascii_lowercase();
     let (_, options) = line.split_once("-cli ")?;
-    if !options.contains("slowlog get") && !options.contains("commandlog get") {
+    if !is_request(options) {
         return None;
     }
     let value = |flag| {
@@ -79,7 +103,7 @@ fn command_line(line: &str) -> Option<Server> {
     })
 }
 
-/// Values can look like the start of an entry, so we seek the next one only behind the client.
+/// Values can look like the start of an entry, so we seek the next one only behind the command.
 pub(super) fn in_words(server: Server, mut words: &[&str]) -> Vec<SlowCommand> {
     let mut all = Vec::new();
     while let [id, time, length, rest @ ..] = words {
@@ -87,14 +111,13 @@ pub(super) fn in_words(server: Server, mut words: &[&str]) -> Vec<SlowCommand> {
             words = &words[1..];
             continue;
         };
-        let own = &rest[..rest.len().min(MOST_WORDS)];
-        let client = own.iter().position(|word| is_client(word));
-        let command = &own[..client.unwrap_or(own.len())];
+        let command = command(id, rest);
         if let Some(name) = command.first().and_then(|word| name(word)) {
             all.push(SlowCommand {
                 server,
                 ended_s,
                 took_ms: i64::from(took_us) / 1000,
+                moves_several_keys: name == "MIGRATE" && keys_after_keyword(command) > 1,
                 name,
                 key: key(command),
             });
@@ -102,6 +125,29 @@ pub(super) fn in_words(server: Server, mut words: &[&str]) -> Vec<SlowCommand> {
         words = &rest[command.len()..];
     }
     all
+}
+
+/// The words before the client. From Redis 7.2 on, a command that a script has called has an empty one, and empty lines
+/// are not kept. Then the command ends at the next entry, whose number is lower by one.
+fn command<'a>(id: &str, rest: &'a [&'a str]) -> &'a [&'a str] {
+    let next_id = id.parse::<u64>().ok().and_then(|id| id.checked_sub(1));
+    let own = &rest[..rest.len().min(MOST_WORDS)];
+    let is_end = |index: &usize| match rest[*index..] {
+        [word, ..] if is_client(word) => true,
+        ["", ""] => true,
+        ["", "", id, time, length, ..] => head([id, time, length]).is_some(),
+        [id, time, length, ..] => head([id, time, length]).is_some() && id.parse().ok() == next_id,
+        _ => false,
+    };
+    &own[..(0..own.len()).find(is_end).unwrap_or(own.len())]
+}
+
+fn keys_after_keyword(command: &[&str]) -> usize {
+    let words = command.iter();
+    words
+        .skip_while(|word| !word.eq_ignore_ascii_case("keys"))
+        .skip(1)
+        .count()
 }
 
 /// An entry begins with its number, its time and its length.
@@ -128,8 +174,11 @@ fn is_client(word: &str) -> bool {
 
 /// Such as `redis-0:6379> SLOWLOG GET`.
 fn prompt(line: &str) -> Option<Server> {
-    let (server, _) = line.split_once('>')?;
-    let (host, port) = server.rsplit_once(':')?;
+    server_at(line.split_once('>')?.0)
+}
+
+fn server_at(address: &str) -> Option<Server> {
+    let (host, port) = address.rsplit_once(':')?;
     let port = Some(port.parse().ok()?);
     let ip = host.trim_matches(['[', ']']).parse().ok();
     (!host.contains(' ')).then_some(Server { ip, port })

@@ -94,7 +94,7 @@ fn remedy(cause: StallCause<'_>) -> String {
             ..
         } => "Raise repl-backlog-size, so that a replica that reconnects needs no full sync, and no fork".to_owned(),
         StallCause::Fork { .. } => FASTER_FORKS.to_owned(),
-        StallCause::Command { command, .. } => instead_of(&command.name),
+        StallCause::Command { command, .. } => instead_of(command),
     }
 }
 
@@ -112,7 +112,8 @@ const fn fork_for(purpose: ForkFor) -> &'static str {
     }
 }
 
-fn instead_of(name: &str) -> String {
+fn instead_of(command: &SlowCommand) -> String {
+    let name = command.name.as_str();
     let in_parts = |scan| format!("Use {scan} instead of {name}: it reads a part at a time");
     match name {
         "DEL" => "Use UNLINK instead of DEL: it frees the memory in the background".to_owned(),
@@ -122,6 +123,12 @@ fn instead_of(name: &str) -> String {
         "SAVE" => INSTEAD_OF_SAVE.to_owned(),
         // These fork.
         "BGSAVE" | "BGREWRITEAOF" | "PSYNC" => FASTER_FORKS.to_owned(),
+        "MIGRATE" if command.moves_several_keys => {
+            "Move fewer keys in one MIGRATE (--cluster-pipeline), and split large keys".to_owned()
+        }
+        "MIGRATE" | "DUMP" | "RESTORE" | "RESTORE-ASKING" => format!(
+            "Split this key, or raise cluster-node-timeout on all nodes while it moves: {name} handles a key in one piece"
+        ),
         "KEYS" => in_parts("SCAN"),
         "SMEMBERS" => in_parts("SSCAN"),
         "HGETALL" | "HKEYS" | "HVALS" => in_parts("HSCAN"),
