@@ -129,9 +129,13 @@ impl Analysis {
         let then = if event.is_some() { " then" } else { "" };
         let manual = self.finding_of_manual_failover(from_ms, to_ms);
         if !is_proven && silence.is_none() && manual.is_none() {
+            let request = if self.has_logs_of_shards(chosen) {
+                ""
+            } else {
+                " The logs of a master and of its replicas together would decide it for that shard."
+            };
             findings.push(Finding::consequence(format!(
-                "These logs do not prove that a master was down{then}, or that none was. The logs of a master and of its \
-                 replicas together would decide it for that shard."
+                "These logs do not prove that a master was down{then}, or that none was.{request}"
             )));
         }
         // Anything worse stays the headline.
@@ -139,6 +143,17 @@ impl Analysis {
         let has_problem = causes.any(|cause| cause.diagnostic.severity.is_problem());
         findings.extend(manual.filter(|_| !has_problem));
         findings
+    }
+
+    /// Whether each node of an event is a master or a replica, and the log of the other one is there too.
+    fn has_logs_of_shards(&self, event: &[Statement]) -> bool {
+        let mut signs = event.iter().flat_map(|statement| &statement.signs);
+        signs.all(|sign| {
+            let term = self.term(sign.who, sign.at_ms());
+            let master = term.and_then(|term| term.master);
+            master.is_some_and(|master| !self.nodes[master].lines.is_empty())
+                || self.replicas_of(sign.who).next().is_some()
+        })
     }
 
     /// What may be worse than the outage that is explained.

@@ -225,6 +225,13 @@ impl Analysis {
                     "CLUSTER NODES or later logs would show it.",
                 )
             }
+            None if self.replicas_of(down.absence.who).next().is_some() => question(
+                format!("whether a replica took over for {name}"),
+                format!(
+                    "CLUSTER NODES would show it, or later lines of {} and of any other replica.",
+                    self.names(self.replicas_of(down.absence.who))
+                ),
+            ),
             None => question(
                 format!("whether {name} had a replica that could take over, and whether one did"),
                 "The logs of its replicas, also of a later time, would show it.",

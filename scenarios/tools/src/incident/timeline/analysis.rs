@@ -102,6 +102,14 @@ impl Analysis {
         self.terms[..next].last().filter(|it| it.replica == replica)
     }
 
+    /// The nodes whose logs show that they were replicas of this master, at some time.
+    pub(crate) fn replicas_of(&self, master: Who) -> impl Iterator<Item = Who> {
+        let terms = self.terms.iter();
+        terms
+            .filter(move |term| term.master == Some(master))
+            .map(|term| term.replica)
+    }
+
     /// The node with an id of the list.
     pub(crate) fn listed_as(&self, id: redrill_node::NodeId) -> Option<Who> {
         self.nodes

@@ -207,7 +207,7 @@ fn ahead_ms(one: &Group, other: &Group, proof: Proof) -> Option<i64> {
 }
 
 /// The difference of two time zones, or 0, that is this near.
-fn zones_ms(by_ms: i64, within_ms: i64) -> Option<i64> {
+pub(super) fn zones_ms(by_ms: i64, within_ms: i64) -> Option<i64> {
     let zones_ms = dates::nearest_zones_ms(by_ms);
     ((by_ms - zones_ms).abs() <= within_ms && zones_ms.abs() <= 26 * 3_600_000).then_some(zones_ms)
 }

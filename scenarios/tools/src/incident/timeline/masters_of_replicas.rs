@@ -8,6 +8,7 @@ use std::ops::Range;
 use redrill_sim::server_lines::words::{History, Id, Said, Text};
 use rustc_hash::FxHashMap;
 
+use super::clock_offsets::zones_ms;
 use super::lines_about_nodes::{WRITABLE_DELAY_MS, implies_mark};
 use super::node_ids_of_logs::identify_if_unambiguous;
 use super::nodes::{Node, Nodes, Sign, Who};
@@ -28,6 +29,8 @@ pub(crate) struct Term {
     id: Option<Id>,
     /// A history that the master wrote.
     history: Option<History>,
+    /// Its last request to continue a history, unless the master has accepted it.
+    request: Option<Line>,
     /// Whether the replica may still have the data of an earlier master.
     is_fresh: bool,
     /// Whether the replica has closed the link itself, which it does to follow another address.
@@ -44,6 +47,9 @@ const PROMOTION_MS: i64 = 1000;
 
 /// Elections within this time, ms, may be about the same master.
 const RIVALS_MS: i64 = 60_000;
+
+/// A master logs its answer to `PSYNC` within this time, ms.
+const ANSWER_MS: i64 = 1000;
 
 /// The terms of all replicas. They do not have their [`Term::master`] yet.
 pub(super) fn terms(nodes: &Nodes) -> Vec<Term> {
@@ -164,7 +170,9 @@ impl Cutter {
             Said::Adopts(history) if self.term.is_fresh && self.term.id.is_some() => {
                 self.term.history = Some(history)
             }
-            Said::InSync { .. } => {
+            Said::Continues { .. } => self.term.request = Some(*line),
+            Said::InSync { full } => {
+                self.term.request.take_if(|_| !full);
                 self.term.is_fresh = false;
                 self.is_candidate = false;
                 self.has_restarted = false;
@@ -265,6 +273,7 @@ pub(super) fn resolve(
             .extend(nodes.with_id(*id));
     }
     let address = |term: &Term| Some(&**input.known.texts.get_index(term.address?.into())?);
+    let refusals = refusals(nodes);
     for term in terms.iter_mut() {
         let by_history = || {
             writers
@@ -272,7 +281,10 @@ pub(super) fn resolve(
                 .copied()
                 .filter(|who| *who != term.replica)
         };
-        term.master = term.id.and_then(|id| nodes.with_id(id)).or_else(by_history);
+        let by_id = term.id.and_then(|id| nodes.with_id(id));
+        term.master = by_id
+            .or_else(by_history)
+            .or_else(|| refuser(term, &refusals).filter(|_| term.id.is_none()));
         if let Some(address) = address(term) {
             at_address.entry(address).or_default().extend(term.master);
         }
@@ -296,6 +308,30 @@ pub(super) fn resolve(
                 )
             });
     }
+}
+
+/// The lines in which a master refuses to continue a history.
+fn refusals(nodes: &Nodes) -> BTreeMap<History, Vec<Sign>> {
+    let mut refusals: BTreeMap<History, Vec<Sign>> = BTreeMap::new();
+    for sign in nodes.signs() {
+        if let Said::AskedFor(history) = sign.line.said {
+            refusals.entry(history).or_default().push(sign);
+        }
+    }
+    refusals
+}
+
+/// The master that has refused the request of this term at that moment. With a second channel for the full sync, as in
+/// Redis 8, the replica does not log the history that it gets instead.
+fn refuser(term: &Term, refusals: &BTreeMap<History, Vec<Sign>>) -> Option<Who> {
+    let request = term.request?;
+    let Said::Continues { history, .. } = request.said else {
+        return None;
+    };
+    let is_answer = |sign: &&Sign| zones_ms(sign.at_ms() - request.at_ms, ANSWER_MS).is_some();
+    let answers = refusals.get(&history)?.iter().filter(is_answer);
+    let masters: BTreeSet<Who> = answers.map(|sign| sign.who).collect();
+    only(masters.into_iter()).filter(|who| *who != term.replica)
 }
 
 /// Up to Redis 7.0, elections are warnings, and FAIL marks are not. Such a log proves that a master was down, without its name.
