@@ -79,6 +79,11 @@ impl Analysis {
         } else if diagnostic.next_steps.is_empty() {
             diagnostic.next_steps.push(check_the_cluster());
         }
+        if let Some(episode) = episode {
+            diagnostic
+                .next_steps
+                .splice(..0, self.rescue_steps(episode));
+        }
         Some(diagnostic)
     }
 

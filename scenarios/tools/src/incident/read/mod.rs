@@ -73,6 +73,8 @@ pub(crate) enum Hint {
     Forks,
     /// A child process says how much memory was copied for it.
     CopyOnWrite,
+    /// The server creates or syncs its append-only file.
+    UsesAof,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -83,6 +85,10 @@ pub(crate) enum ForkFor {
 }
 
 impl Hint {
+    fn of_aof(text: &[u8]) -> Option<Self> {
+        after(text, &["Creating AOF ", "Calling fsync() on the AOF"]).map(|_| Self::UsesAof)
+    }
+
     fn of_child_process(entry: &Entry<'_>) -> Option<Self> {
         if entry.role == Role::Child {
             let size = between(entry.text, b"used by copy-on-write")
@@ -292,7 +298,8 @@ impl Input {
         });
         let hint = cut_lines::topic(entry.text, read)
             .map(Hint::Cut)
-            .or_else(|| Hint::of_child_process(entry));
+            .or_else(|| Hint::of_child_process(entry))
+            .or_else(|| Hint::of_aof(entry.text));
         let said = hint.map(|_| Said::Other).or(read).or_else(|| {
             let is_shown = !entry.is_notice && !is_unimportant(entry.text);
             is_shown.then_some(Said::Remark(Remark::UnknownWarning))

@@ -15,6 +15,7 @@ pub(super) mod nodes;
 mod outage_lengths;
 pub(super) mod outages;
 pub(super) mod real_names;
+pub(super) mod restarts;
 pub(super) mod saves_and_syncs;
 pub(crate) mod stalls;
 mod unseen_elections;

@@ -1,15 +1,17 @@
 //! What was lost. The logs do not contain writes, but they limit what can be missing.
 
+use std::mem::discriminant;
+
 use indexmap::IndexMap;
+use redrill_reports::diagnostics::NextStep;
 use redrill_reports::text::grouped;
 use redrill_sim::server_lines::words::Said;
 
-use crate::incident::read::Line;
 use crate::incident::timeline::analysis::Analysis;
-use crate::incident::timeline::lines_about_nodes::Clue;
 use crate::incident::timeline::node_absences::End;
 use crate::incident::timeline::nodes::{Sign, Who};
 use crate::incident::timeline::outages::{Down, Episode};
+use crate::incident::timeline::restarts::{Ignored, Loaded, Restart};
 use crate::incident::timeline::saves_and_syncs::{Notable, What};
 
 /// An old master compares its data with those of the new one when it comes back. Later than this, ms, something else has
@@ -27,10 +29,12 @@ impl Analysis {
             let Some((text, signs)) = self.loss(down) else {
                 continue;
             };
-            let said = signs[0].line.said;
+            let restart = self.restart(down);
+            let ignored = restart.and_then(|restart| restart.ignored);
             let kind = (
-                std::mem::discriminant(&said),
-                said == Said::Loaded { from_aof: true },
+                discriminant(&signs[0].line.said),
+                restart.map(|restart| restart.loaded),
+                ignored.as_ref().map(discriminant),
             );
             kinds
                 .entry(kind)
@@ -57,13 +61,7 @@ impl Analysis {
             End::Replaced { sign, .. } => {
                 Some((self.unreplicated(absence.who, "its successor"), vec![sign]))
             }
-            End::Returned(_) => {
-                let mut starts = absence
-                    .clues
-                    .iter()
-                    .filter(|it| matches!(it.1, Clue::Starts { .. }));
-                self.after_restart(starts.next_back()?.0)
-            }
+            End::Returned(_) => Some(self.after_restart(self.restart(down)?)),
         }
     }
 
@@ -82,7 +80,8 @@ impl Analysis {
             |it: &&Notable| it.sign == won && matches!(it.what, What::WinsWithoutData { .. });
         if let Some(empty) = self.notables.iter().find(is_empty) {
             let text = format!(
-                "Up to all keys of {old_name}: {new_name} took over with replication offset 0."
+                "Up to all keys of {old_name}: {new_name} took over with replication offset 0. \
+                 The files of {old_name} may still have them, until it syncs with {new_name}."
             );
             return (text, empty.other.into_iter().chain([won]).collect());
         }
@@ -113,34 +112,75 @@ impl Analysis {
     }
 
     /// The same master served again, with the data of its disk.
-    fn after_restart(&self, start: Sign) -> Option<Loss> {
-        let name = self.name(start.who);
-        let sign = |line: &Line| Sign {
-            line: *line,
-            ..start
-        };
-        let lines = self.nodes[start.who].within(start.at_ms(), start.at_ms() + DAY_MS);
-        let ready = lines.iter().position(|it| it.said == Said::Ready)?;
-        let loaded = lines[..ready]
-            .iter()
-            .rfind(|it| matches!(it.said, Said::Loaded { .. }));
-        let text = match loaded.map(|it| it.said) {
-            Some(Said::Loaded { from_aof: true }) => {
-                format!(
-                    "{name} loaded its append-only file. Writes that were not in it are lost; \
-                     appendfsync limits how many."
-                )
-            }
-            Some(_) => format!(
+    fn after_restart(&self, restart: Restart) -> Loss {
+        let name = self.name(restart.sign.who);
+        let text = match (restart.loaded, restart.ignored) {
+            (Loaded::Aof, None) => format!(
+                "{name} loaded its append-only file. Writes that were not in it are lost; \
+                 appendfsync limits how many."
+            ),
+            (Loaded::Aof, Some(_)) => format!(
+                "{name} loaded an append-only file that it had not used before this start, so \
+                 that file may be old."
+            ),
+            (Loaded::Snapshot, None) => format!(
                 "{name} loaded its last snapshot. Writes after that snapshot, if there were any, \
                  are lost."
             ),
-            None if lines[..ready].iter().any(Line::is_cut) => return None,
-            None => format!(
+            (Loaded::Snapshot, Some(_)) => {
+                format!("{name} loaded its last snapshot, and lacks the writes after it.")
+            }
+            (Loaded::NewAof, _) => format!(
+                "{name} started without keys, with a new append-only file. With appendonly yes, \
+                 a server loads no snapshot."
+            ),
+            (Loaded::Nothing, _) => format!(
                 "{name} started again, and no line says that it loaded data. Unless such a line \
-                 was filtered out, all its keys are lost."
+                 was filtered out, it has none of its keys."
             ),
         };
-        Some((text, vec![sign(loaded.unwrap_or(&lines[ready]))]))
+        let elsewhere = match restart.ignored {
+            Some(Ignored::Snapshot) => " Its snapshot may still have the missing keys.".to_owned(),
+            Some(Ignored::OverwrittenSnapshot(save)) => format!(
+                " At {} it wrote a new snapshot, so only a copy of the old one can have the \
+                 missing keys.",
+                self.time(save)
+            ),
+            Some(Ignored::Aof) => " It had an append-only file before this start, which may \
+                                   still have the missing keys."
+                .to_owned(),
+            None => String::new(),
+        };
+        (text + &elsewhere, vec![restart.sign])
+    }
+
+    /// The steps that save the files which restarted masters have not loaded.
+    pub(crate) fn rescue_steps(&self, episode: &Episode) -> Vec<NextStep> {
+        let (mut with_snapshot, mut with_aof) = (Vec::new(), Vec::new());
+        for restart in episode.downs.iter().filter_map(|down| self.restart(down)) {
+            match restart.ignored {
+                Some(Ignored::Snapshot) => with_snapshot.push(restart.sign.who),
+                Some(Ignored::Aof) => with_aof.push(restart.sign.who),
+                Some(Ignored::OverwrittenSnapshot(_)) | None => {}
+            }
+        }
+        let names = |nodes: Vec<Who>| (!nodes.is_empty()).then(|| self.names(nodes.into_iter()));
+        let snapshots = names(with_snapshot).map(|names| {
+            format!(
+                "Copy the snapshot of {names} (dump.rdb) to another folder now. The next save or \
+                 shutdown overwrites it"
+            )
+        });
+        let aofs = names(with_aof).map(|names| {
+            format!(
+                "Copy the append-only files of {names} (appendonlydir) to another folder now. \
+                 CONFIG SET appendonly yes overwrites them"
+            )
+        });
+        snapshots
+            .into_iter()
+            .chain(aofs)
+            .map(NextStep::new)
+            .collect()
     }
 }
