@@ -177,6 +177,7 @@ impl Analysis {
         let elsewhere = episode.and_then(|_| self.elsewhere(&remarks));
         let mut diagnostics = self.discarded_data(course.iter().chain(&remarks));
         diagnostics.extend(cause);
+        diagnostics.extend(episode.and_then(|episode| self.unjoined_servers(episode)));
         let beside = episode.and_then(|episode| self.silence_beside(episode));
         diagnostics.extend(
             beside.and_then(|silence| self.diagnose(&[self.finding_of_silence(&silence)], None)),

@@ -1,9 +1,11 @@
 //! Follows a server that restarts without its `nodes.conf`. For the cluster it is a new node, and the old one stays down.
 
-use redrill_sim::server_lines::phrases::port;
-use redrill_sim::server_lines::words::Said;
+use std::collections::BTreeSet;
 
-use super::nodes::{Node, Sign, Who};
+use redrill_sim::server_lines::phrases::port;
+use redrill_sim::server_lines::words::{Id, Said};
+
+use super::nodes::{Node, Nodes, Sign, Who};
 use crate::incident::read::{Input, Line, Role};
 
 /// A server came back as another node.
@@ -38,4 +40,25 @@ pub(super) fn line_of_new_id(old: &Node, new: &Node, input: &Input) -> Option<Li
         .find(|line| matches!(line.said, Said::Is { is_new: true, .. }))?;
     let is_reset = input.text(line).starts_with("Node hard reset");
     (has_run && !has_other_port && !is_reset).then_some(*line)
+}
+
+/// The lines in which servers got a new id, for those whose logs show no cluster, and that no other log mentions.
+pub(crate) fn strangers(nodes: &Nodes) -> Vec<Sign> {
+    let mentioned: BTreeSet<Id> = nodes
+        .signs()
+        .flat_map(|sign| sign.line.said.mentions())
+        .flatten()
+        .collect();
+    let is_alone = |line: &Line| {
+        line.role != Role::Replica
+            && line.said != Said::State { ok: true }
+            && line.said.mentions() == [None, None]
+    };
+    let stranger = |(who, node): (Who, &Node)| {
+        let is_new = |line: &&Line| matches!(line.said, Said::Is { is_new: true, .. });
+        let line = *node.lines.iter().find(is_new)?;
+        let is_known = mentioned.contains(&node.id?);
+        (!is_known && node.lines.iter().all(is_alone)).then_some(Sign { who, line })
+    };
+    nodes.logged().filter_map(stranger).collect()
 }
