@@ -105,6 +105,7 @@ pub mod internal {
     pub use crate::diagnosis::join::join;
     pub use crate::diagnosis::of_real_cluster::Diagnosis;
     pub use crate::diagnosis::rules::low_node_timeout::low_node_timeout;
+    pub use crate::drill::deployment_file::DeploymentFile;
     pub use crate::drill::library::findings::{FINDINGS, Finding};
     pub use crate::drill::objectives::limits_as_overrides;
     pub use crate::drill::stand_ins::replace_passwords;

@@ -6,6 +6,7 @@
 use std::path::{Path, PathBuf};
 
 use redrill::import::{ImportError, RealCluster};
+use redrill::internal::DeploymentFile;
 use redrill_node::ServerVersion;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -112,6 +113,7 @@ pub(crate) fn is_list_of_nodes(text: &str) -> bool {
     let is_drill =
         text.contains("[[") && text.contains(" = ") || text.parse::<toml::Table>().is_ok();
     !is_drill
+        && DeploymentFile::of(text).is_none()
         && !matches!(
             RealCluster::parse(text, ""),
             Err(ImportError::NoList | ImportError::Configuration)

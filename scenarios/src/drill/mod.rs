@@ -2,6 +2,7 @@
 
 mod assembly;
 pub(crate) mod assumed;
+pub(crate) mod deployment_file;
 pub(crate) mod describe;
 pub(crate) mod diagnostic;
 mod directives;

@@ -8,6 +8,7 @@ use std::ops::Range;
 use tiny_sort::stable::sort_by_key;
 use toml::de::{DeArray, DeTable, DeValue};
 
+use super::deployment_file::DeploymentFile;
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::{Span, Spanned};
 use super::suggest::did_you_mean;
@@ -118,6 +119,13 @@ impl Table {
 /// Parses TOML. Reports syntax errors and returns the rest.
 pub(crate) fn parse(text: &str, whole: Span, diagnostics: &mut Diagnostics) -> Table {
     let (table, errors) = DeTable::parse_recoverable(text);
+    if !errors.is_empty()
+        && let Some(file) = DeploymentFile::of(text)
+    {
+        let start = whole.part(&(0..text.ceil_char_boundary(1)));
+        diagnostics.add(Draft::error(file.problem(), start, "not a drill").help(file.way_out()));
+        return Table::default();
+    }
     for error in errors {
         let span = whole.part(&non_empty_range(text, error.span().unwrap_or(0..0)));
         let draft = Draft::error(format!("invalid TOML: {}", error.message()), span, "here");

@@ -12,7 +12,9 @@ use std::path::{Path, PathBuf};
 use self::access::Access;
 use redrill::InvalidDrill;
 use redrill::import::{Login, RealCluster, ZoneRule};
-use redrill::internal::{Diagnosis, Examined, decode_text, join, read_file, read_stream};
+use redrill::internal::{
+    DeploymentFile, Diagnosis, Examined, decode_text, join, read_file, read_stream,
+};
 use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
 use redrill::sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;
@@ -337,5 +339,9 @@ pub(crate) fn configuration(path: &Path) -> Result<String, InvalidDrill> {
         InvalidDrill::about_file(&path.display().to_string(), &error.to_string())
     })?;
     let text = decode_text(bytes.clone());
-    Ok(text.unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()))
+    let text = text.unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
+    match DeploymentFile::of(&text) {
+        Some(file) => Err(file.refusal(&path.display().to_string())),
+        None => Ok(text),
+    }
 }

@@ -6,6 +6,7 @@ use redrill_node::NodeId;
 use redrill_node::nodes_conf::NodesConfError;
 
 use super::passwords;
+use crate::drill::deployment_file::DeploymentFile;
 use crate::drill::diagnostic::Draft;
 use crate::drill::unused::Unused;
 use crate::drill::{Diagnostic, Diagnostics, InvalidDrill, Sources, non_empty_range};
@@ -80,6 +81,9 @@ impl ImportError {
     /// The error with its position in `text`. `shown` is the name of the text in messages.
     #[must_use]
     pub fn explain(&self, shown: &str, text: &str) -> InvalidDrill {
+        if let Some(file) = DeploymentFile::of(text) {
+            return file.refusal(shown);
+        }
         let names_file = matches!(
             self,
             Self::Configuration | Self::NoSettings | Self::BadSetting { .. }

@@ -10,6 +10,7 @@ mod tests;
 use redrill_node::NodeId;
 
 use super::real_cluster::RealCluster;
+use crate::drill::deployment_file::DeploymentFile;
 use crate::import::facts::copies::seen::is_of_unknown_node;
 use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::cluster_info::ClusterInfo;
@@ -35,6 +36,7 @@ struct File {
     cluster_info: Option<ClusterInfo>,
     /// The kinds of other replies that it has.
     replies: Vec<Part>,
+    deployment: Option<DeploymentFile>,
 }
 
 /// The part of a file that the reader of lists accepts.
@@ -98,6 +100,7 @@ impl File {
             } else {
                 replies(&lines)
             },
+            deployment: DeploymentFile::of(text),
             lines,
         }
     }
@@ -132,6 +135,9 @@ impl File {
         let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
             return Some(LeftOut::Outdated(self.name.clone()));
+        }
+        if let (Some(file), None) = (self.deployment, self.used(true, has_reply)) {
+            return Some(LeftOut::Deployment(self.name.clone(), file));
         }
         let has_damaged_list = self.list.is_none()
             && (self.lines.has(Kind::Node) || lists::is_cut(&self.lines.only(&[Kind::Other])));
@@ -343,6 +349,7 @@ pub enum LeftOut {
     Outdated(String),
     DamagedList(String),
     DamagedLook(String),
+    Deployment(String, DeploymentFile),
     /// It is about a node that the list does not have.
     ForeignLook(String, NodeId),
     Lists(ImportError),

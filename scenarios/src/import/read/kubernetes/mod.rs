@@ -36,6 +36,7 @@ mod yaml;
 use redrill_sim::limits::{Limit, NODES};
 use serde_json::Value;
 
+use crate::drill::deployment_file::DeploymentFile;
 use crate::drill::{Diagnostic, InvalidDrill};
 use deployed::Deployed;
 use directives::Directives;
@@ -144,6 +145,9 @@ impl Kubernetes {
     /// # Errors
     /// If the text is neither JSON nor YAML, or has no pod and no StatefulSet.
     pub fn parse(text: &str, source: &str) -> Result<Self, InvalidDrill> {
+        if let Some(file @ DeploymentFile::Compose) = DeploymentFile::of(text) {
+            return Err(file.refusal(source));
+        }
         let objects = document::objects(text).map_err(|it| it.explain(source))?;
         Ok(Self {
             source: source.to_owned(),
