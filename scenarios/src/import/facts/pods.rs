@@ -150,6 +150,7 @@ impl Running {
         Self {
             values,
             is_process_1: ids == BTreeSet::from(["1"]),
+            has_file: cluster.sources_of(SourceKind::File).next().is_some(),
         }
     }
 }

@@ -118,6 +118,9 @@ impl Deployed {
             })
         });
         let mut notes = std::mem::take(&mut self.notes);
+        if !running.has_file {
+            notes.splice(..0, unused_config_maps(&self.among(all)));
+        }
         self.sets = sets(&members.collect::<Vec<_>>(), running, &mut notes);
         self.notes
             .extend(notes.into_iter().collect::<IndexSet<_>>());
@@ -262,6 +265,21 @@ impl Set {
         }
         rows
     }
+}
+
+/// A script that copies a file can also change it, so we ask for the copy.
+fn unused_config_maps(pods: &[&Pod<'_>]) -> Option<String> {
+    let of_pod = |pod: &&Pod<'_>| Directives::of(pod).unused_config_maps(pod);
+    let names: IndexSet<String> = pods.iter().flat_map(of_pod).collect();
+    let names: Vec<String> = names.into_iter().collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "The settings in the ConfigMap {} are not used: no command gives that file to the server, and a script \
+             that copies it can change it. Give --config the file that the server reads: kubectl exec POD -- cat \
+             FILE > redis.conf.",
+            names.join(", ")
+        )
+    })
 }
 
 fn has_valid_names(pod: &Pod<'_>) -> bool {

@@ -5,8 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use super::object::{Fields, is_name};
 use super::pods::{Pod, joined};
 use super::start::Start;
+use crate::import::read::config_file::is_directive_line;
 use crate::import::read::error::ImportError;
 use crate::import::read::settings::NodeSettings;
 
@@ -45,6 +47,8 @@ pub(crate) struct Running {
     pub(crate) values: BTreeMap<&'static str, String>,
     /// Whether `INFO` shows that the servers get the signals of their containers.
     pub(crate) is_process_1: bool,
+    /// Whether `--config` has given the server's file.
+    pub(crate) has_file: bool,
 }
 
 impl Running {
@@ -61,6 +65,8 @@ pub(super) struct Directives {
     pub(super) is_complete: bool,
     /// The number of files that the server reads.
     pub(super) files: usize,
+    /// Those of them that are in a ConfigMap.
+    texts: Vec<String>,
     /// The number of a line in these files with which no server starts.
     pub(super) invalid_line: Option<usize>,
     /// Where the server starts.
@@ -158,6 +164,7 @@ impl Directives {
         let Some(text) = pod.file(&path).filter(|_| self.files <= MOST_FILES) else {
             return self.forget();
         };
+        self.texts.push(text.to_owned());
         if let Err(ImportError::BadSetting { line, .. }) =
             NodeSettings::default().read_configuration(text)
         {
@@ -184,6 +191,29 @@ impl Directives {
                 is_argument,
             }),
         }
+    }
+
+    /// The ConfigMaps of the pod that have settings which may reach the server on a way that we do not see, as `NAME (KEY)`.
+    pub(super) fn unused_config_maps(&self, pod: &Pod<'_>) -> Vec<String> {
+        if self.is_complete {
+            return Vec::new();
+        }
+        let volumes = pod.object.list("spec.volumes").iter();
+        let sources =
+            volumes.flat_map(|volume| volume.list("projected.sources").iter().chain([volume]));
+        let mut unused = Vec::new();
+        for map in
+            sources.filter_map(|source| pod.beside("ConfigMap", source.text("configMap.name")))
+        {
+            for (key, value) in map["data"].as_object().into_iter().flatten() {
+                let text = value.as_str().unwrap_or_default();
+                let is_read = self.texts.iter().any(|read| read == text);
+                if has_settings(text) && !is_read && is_name(map.name()) && is_name(key) {
+                    unused.push(format!("{} ({key})", map.name()));
+                }
+            }
+        }
+        unused
     }
 
     /// As the manifest writes it, also if that is a variable.
@@ -244,4 +274,14 @@ impl Directives {
     pub(super) fn has_users(&self) -> bool {
         self.written("aclfile").or(self.written("user")).is_some()
     }
+}
+
+/// A script has a line such as `timeout 5 redis-cli ping`, which looks like a directive.
+fn has_settings(text: &str) -> bool {
+    let mut lines = text
+        .lines()
+        .map(str::trim)
+        .filter(|line| !line.is_empty() && !line.starts_with('#'));
+    let directives = lines.clone().filter(|line| is_directive_line(line)).count();
+    2 * directives > lines.clone().count() || lines.any(|line| line.starts_with("cluster-enabled "))
 }
