@@ -1,12 +1,14 @@
 //! Finds the worst event among the statements that belong to no outage, and puts it into the first sentences.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_sim::server_lines::words::Said;
 
+use crate::incident::read::Role;
 use crate::incident::rules::rule_result::Finding;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::nodes::Who;
 use crate::incident::wording::merged_lines::Statement;
 use crate::incident::wording::single_lines::Weight;
 
@@ -129,10 +131,10 @@ impl Analysis {
         let then = if event.is_some() { " then" } else { "" };
         let manual = self.finding_of_manual_failover(from_ms, to_ms);
         if !is_proven && silence.is_none() && manual.is_none() {
-            let request = if self.has_logs_of_shards(chosen) {
-                ""
-            } else {
+            let request = if self.lacks_log_of_shard(chosen) {
                 " The logs of a master and of its replicas together would decide it for that shard."
+            } else {
+                ""
             };
             findings.push(Finding::consequence(format!(
                 "These logs do not prove that a master was down{then}, or that none was.{request}"
@@ -145,14 +147,30 @@ impl Analysis {
         findings
     }
 
-    /// Whether each node of an event is a master or a replica, and the log of the other one is there too.
-    fn has_logs_of_shards(&self, event: &[Statement]) -> bool {
-        let mut signs = event.iter().flat_map(|statement| &statement.signs);
-        signs.all(|sign| {
-            let term = self.term(sign.who, sign.at_ms());
-            let master = term.and_then(|term| term.master);
-            master.is_some_and(|master| !self.nodes[master].lines.is_empty())
-                || self.replicas_of(sign.who).next().is_some()
+    /// Whether a line of an event is about a master or a replica whose log is missing, or may be.
+    fn lacks_log_of_shard(&self, event: &[Statement]) -> bool {
+        let signs = || event.iter().flat_map(|statement| &statement.signs);
+        let has_log = |who: Who| !self.nodes[who].lines.is_empty();
+        let writers = |role: Role| -> BTreeSet<Who> {
+            let own = signs().filter(|sign| sign.line.role == role);
+            own.map(|sign| sign.who).collect()
+        };
+        let (masters, replicas) = (writers(Role::Master), writers(Role::Replica));
+        signs().any(|sign| match sign.line.said {
+            Said::MarksFailed(id) | Said::HearsFailed { id, .. } => {
+                !self.nodes.with_id(id).is_some_and(has_log)
+            }
+            _ if sign.line.role == Role::Replica => {
+                let term = self.term(sign.who, sign.at_ms());
+                match term.and_then(|term| term.master) {
+                    Some(master) => !has_log(master),
+                    None => masters.iter().all(|master| *master == sign.who),
+                }
+            }
+            _ => {
+                replicas.iter().all(|replica| *replica == sign.who)
+                    && self.replicas_of(sign.who).next().is_none()
+            }
         })
     }
 

@@ -15,6 +15,7 @@ use redrill_sim::server_lines::words::{Refusal, Said};
 use super::codes;
 use crate::incident::read::Line;
 use crate::incident::timeline::analysis::Analysis;
+use crate::incident::timeline::clock_offsets::MESSAGE_MS;
 use crate::incident::timeline::failover_obstacles::Obstacle;
 use crate::incident::timeline::nodes::Sign;
 use crate::incident::timeline::outages::APART_MS;
@@ -28,8 +29,12 @@ const CHECK_BUS: &str =
 
 impl Analysis {
     pub(crate) fn too_few_votes(&self, obstacle: Obstacle) -> Diagnostic {
-        self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, "it got too few votes")
-            .next(NextStep::new(CHECK_BUS))
+        let diagnostic =
+            self.could_not_take_over(codes::TOO_FEW_VOTES, obstacle, "it got too few votes");
+        match self.refused_vote(obstacle.sign) {
+            Some(_) => diagnostic,
+            None => diagnostic.next(NextStep::new(CHECK_BUS)),
+        }
     }
 
     pub(crate) fn too_few_votes_in_words(&self, obstacle: Obstacle) -> String {
@@ -95,9 +100,23 @@ impl Analysis {
     }
 
     fn refused_vote(&self, sign: Sign) -> Option<String> {
-        let candidate = self.nodes[sign.who].id?;
-        let is_refusal =
-            |line: &Line| matches!(line.said, Said::Refuses { to, .. } if to == candidate);
+        let candidate = &self.nodes[sign.who];
+        // A log has its own id only at its start.
+        let has_just_asked = |at_ms: i64| {
+            let mut lines = candidate
+                .within(at_ms - MESSAGE_MS, at_ms + MESSAGE_MS)
+                .iter();
+            lines.any(|line| matches!(line.said, Said::AsksForVotes { .. }))
+        };
+        let is_refusal = |line: &Line| match (line.said, candidate.id) {
+            (Said::Refuses { to, .. }, Some(id)) => to == id,
+            (Said::Refuses { to, .. }, None) => {
+                let named = self.nodes.with_id(to);
+                named.is_none_or(|who| self.nodes[who].lines.is_empty())
+                    && has_just_asked(line.at_ms)
+            }
+            _ => false,
+        };
         let refusals = self.nodes.within(
             sign.at_ms() - ELECTION_MS,
             sign.at_ms() + APART_MS,
