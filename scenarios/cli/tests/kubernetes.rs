@@ -4,7 +4,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use crate::support::redrill;
+use crate::support::{one_line, redrill};
 
 const CHART: &str = include_str!("data/kubernetes.yaml");
 
@@ -128,4 +128,67 @@ fn a_step_that_stops_many_pods_or_none_has_one_command() {
         let text = runbook(step);
         assert_eq!(text.matches(command).count(), 1, "{text}");
     }
+}
+
+#[test]
+fn each_command_names_a_manifest_or_a_compose_file_that_it_cannot_use() {
+    let folder = TempDir::new().unwrap();
+    let compose = "services:\n  kv:\n    command: valkey-server --requirepass hunter-two\n";
+    fs::write(folder.path().join("compose.yaml"), compose).unwrap();
+    fs::write(folder.path().join("chart.yaml"), CHART).unwrap();
+    let refusal = |command: &str| {
+        let done = redrill(folder.path(), &Vec::from_iter(command.split(' ')));
+        assert!(
+            done.code == 3 && !done.err.contains("hunter-two"),
+            "{}",
+            done.err
+        );
+        one_line(&done.err)
+    };
+    for command in [
+        "rehearse",
+        "check",
+        "tune",
+        "run kill-master --cluster",
+        "import --kubernetes chart.yaml --config",
+    ] {
+        assert_has(
+            &refusal(&format!("{command} compose.yaml")),
+            &["Compose file", "HOST:PORT"],
+        );
+        assert_has(
+            &refusal(&format!("{command} chart.yaml")),
+            &["manifest", "--kubernetes"],
+        );
+    }
+    for command in ["incident compose.yaml", "import --kubernetes compose.yaml"] {
+        assert_has(&refusal(command), &["Compose file"]);
+    }
+}
+
+#[test]
+fn a_config_map_that_a_script_copies_is_named_until_its_file_is_given() {
+    let manifest = |start: &str| {
+        format!(
+            "apiVersion: v1\nkind: ConfigMap\nmetadata: {{ name: settings }}\n\
+             data: {{ server.conf: \"cluster-enabled yes\\nrequirepass hunter-two\", probe.sh: \"set -e\\ntimeout 5 true\" }}\n---\n\
+             apiVersion: apps/v1\nkind: StatefulSet\nmetadata: {{ name: kv }}\n\
+             spec: {{ replicas: 6, template: {{ spec: {{ volumes: [{{ name: conf, configMap: {{ name: settings }} }}], \
+             containers: [{{ name: server, image: 'redis:7.4', command: [sh, -c, '{start}'], \
+             volumeMounts: [{{ name: conf, mountPath: /conf }}] }}] }} }} }}"
+        )
+    };
+    let is_named = |start: &str, options: &str| {
+        let manifest = manifest(start);
+        let files = [
+            ("mine.yaml", manifest.as_bytes()),
+            ("redis.conf", b"cluster-enabled yes"),
+        ];
+        let text = says(&files, &format!("import --kubernetes mine.yaml{options}"));
+        one_line(&text).contains("ConfigMap settings (server.conf) are not used")
+    };
+    let copies = "cp /conf/server.conf /run; exec redis-server /run/server.conf";
+    assert!(is_named(copies, ""));
+    assert!(!is_named(copies, " --config redis.conf"));
+    assert!(!is_named("exec redis-server /conf/server.conf", ""));
 }

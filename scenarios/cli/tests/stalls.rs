@@ -200,3 +200,13 @@ fn each_command_reads_a_ticket_and_remarks_on_a_very_low_timeout() {
     let tuned = redrill(folder.path(), &["tune", "ticket.txt", "--seeds", "1"]);
     assert!(tuned.out.contains("* 1000"), "{}{}", tuned.out, tuned.err);
 }
+
+#[test]
+fn only_a_migrate_of_several_keys_can_move_fewer() {
+    for (keys, has_several) in [("a", false), ("a b", true)] {
+        let command = format!("migrate 192.0.2.2 6379  0 60000 KEYS {keys}");
+        let text = explained(&[], &slowlog(WOKE_S, 6500, &command), &[]);
+        assert_eq!(text.contains("Move fewer keys"), has_several, "{text}");
+        assert_eq!(text.contains("Split this key"), !has_several, "{text}");
+    }
+}

@@ -177,7 +177,7 @@ fn a_shard_without_a_replica_left_comes_back_without_data() {
     );
     assert_says(&incident.explanations[0], "Nobody had replaced it");
     // 618 acknowledged writes were lost.
-    assert_says(&incident.losses[0].text, "all its keys are lost");
+    assert_says(&incident.losses[0].text, "it has none of its keys");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use redrill_tools::incident::{IncidentError, Incidents, Knowledge, Logs, codes};
 
 use crate::incidents::{KILLED, PAUSED, assert_says, folder, of_nodes, read, said_about, written};
 
-fn diagnostics(incidents: &Incidents) -> Vec<Diagnostic> {
+pub(crate) fn diagnostics(incidents: &Incidents) -> Vec<Diagnostic> {
     let worst = incidents
         .worst()
         .map(|index| incidents.explain(index).unwrap());
@@ -271,4 +271,50 @@ fn a_replica_that_migrates_and_wins_has_the_keys_only_after_a_sync() {
     };
     assert!(warns("Routine"));
     assert!(!warns("MASTER <-> REPLICA sync: Finished with success"));
+}
+
+#[test]
+fn the_data_files_of_a_server_are_not_read() {
+    let line = written("1 M Cluster state changed: fail");
+    let lines = |start: &str| pasted(&format!("{start}\n{line}")).other_text()[0].log_lines;
+    for start in ["REDIS0010", "VALKEY080", "*2\r\n$6\r", "#TS:1799492382\r"] {
+        assert_eq!(lines(start), 0, "{start}");
+    }
+    for start in ["REDIS 7 is down", "*2 nodes* are down", "VALKEY9 log:"] {
+        assert_eq!(lines(start), 1, "{start}");
+    }
+}
+
+#[test]
+fn a_failed_snapshot_is_ended_by_bgsave_and_a_failed_append_is_not() {
+    let has_bgsave = |line: &str| {
+        let found = headline(&format!("{SERVES}\n9 M {line}"));
+        assert_eq!(found.code, codes::SAVE_FAILED);
+        found.next_steps[0].action.in_drill().contains("BGSAVE")
+    };
+    assert!(has_bgsave("Background saving error"));
+    assert!(!has_bgsave("Error writing to the AOF file: No space left"));
+}
+
+#[test]
+fn a_paste_of_klog_lines_shows_the_refused_vote_and_lacks_no_log() {
+    let id = "2".repeat(40);
+    let master = format!(
+        "The primary:
+         61 I0304 11:20:10.298611 14:M Failover auth denied to {id} (): can't vote about this primary before 3997 milliseconds
+         70 W0304 11:20:15.301204 14:M Manual failover timed out.\n"
+    );
+    let replica = "The replica:
+        216 I0304 11:20:10.298110 14:S Starting a failover election for epoch 12, node config epoch is 10
+        218 I0304 11:20:14.310022 14:S Currently unable to failover: Failover attempt expired.\n";
+    let said = |text: &str| {
+        let incidents = Incidents::of(pasted(text), &Knowledge::default()).unwrap();
+        diagnostics(&incidents)[0].paragraph().in_drill()
+    };
+    let both = said(&(master + replica));
+    assert_says(&both, "At 11:20:10.298, part-1 refused to vote");
+    assert!(!both.contains("would decide") && !both.contains("bus port"));
+    let alone = said(replica);
+    assert_says(&alone, "The logs of a master and of its replicas together");
+    assert_says(&alone, "bus port");
 }

@@ -8,8 +8,10 @@
     clippy::wildcard_enum_match_arm
 )]
 
+mod clock_changes;
 mod incidents;
 mod last_moment;
 mod log_diagnostics;
 mod messages;
 mod outage_bounds;
+mod restarts;

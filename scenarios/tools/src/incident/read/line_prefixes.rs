@@ -283,6 +283,8 @@ mod tests {
         for line in [
             "7:S 24 Dec 2026 05:00:36.374 # Text\r",
             "7:S 24 Dec 05:00:36.374 # Text",
+            "12 I1224 05:00:36.374825    7:S Text",
+            "n1 | [2026/12/24 05:00:36.374] 7:S * Text",
             "7:S 2026-12-24T05:00:36.374+01:00 # Text",
             "pid=7 role=replica timestamp=\"24 Dec 2026 05:00:36.374\" level=warning message=\"Text\"",
         ] {
@@ -295,6 +297,7 @@ mod tests {
     fn syslog_and_signal_handlers_have_no_role_and_only_seconds() {
         for line in [
             "Dec 24 05:00:36 cache1 redis[7]: Text",
+            "syslog.1:Dec 24 05:00:36 cache1 redis[7]: Text",
             "7:signal-handler (1798088436) Text",
         ] {
             let expected = (7, Role::Unknown, 1_798_088_436_000, &b"Text"[..]);
@@ -318,6 +321,9 @@ mod tests {
             "GET /a:M 24",
             "7:M yesterday * Text",
             "::::",
+            "7:M Text",
+            "2026-12-24T05:00:36Z 7:M 24 Dec 20",
+            "2026-12-24T05:00:36Z node7:M is down",
         ] {
             assert_eq!(parsed(line), None, "{line}");
         }

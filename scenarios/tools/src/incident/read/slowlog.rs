@@ -287,6 +287,34 @@ mod tests {
         }
     }
 
+    /// As Redis 8.8 prints it.
+    #[test]
+    fn an_entry_with_an_empty_client_hides_no_other() {
+        let file = "2\n1799492389\n16000\nget\n{b}k\n\n\n1\n1799492389\n89000\nset\n{b}k\nv\n192.0.2.9:5\n\n";
+        let terminal = "1) 1) (integer) 9\n2) (integer) 1799492389\n3) (integer) 16000\n4) 1) \"get\"\n2) \"{b}k\"\n\
+            5) \"\"\n6) \"\"\n2) 1) (integer) 1\n2) (integer) 1799492389\n3) (integer) 89000\n4) 1) \"set\"\n\
+            2) \"{b}k\"\n3) \"v\"\n5) \"\"\n6) \"\"";
+        for text in [file, terminal] {
+            let both = [r#"None 16 GET Some("{b}k")"#, r#"None 89 SET Some("{b}k")"#];
+            assert_eq!(read(text), both);
+        }
+    }
+
+    /// As the tools of Redis 7.0, Redis 8.8 and Valkey 9.1 print it.
+    #[test]
+    fn each_reply_of_a_call_belongs_to_its_node() {
+        let replies = "redis-0:7000: 6\n1799492390\n7883\nsave\n192.0.2.9:5\n\n192.0.2.1:7001: \n\
+            192.0.2.1:7002: 1\n1799492390\n63000\nset\na\n5\n192.0.2.9:5\napp\n";
+        let called = |command| {
+            read(&format!(
+                "\u{1b}[29;1m>>> Calling\u{1b}[0m {command}\n{replies}"
+            ))
+        };
+        let both = ["Some(7000) 7 SAVE None", r#"Some(7002) 63 SET Some("a")"#];
+        assert_eq!(called("slowlog get 6"), both);
+        assert!(called("commandlog get 6 large-reply").is_empty());
+    }
+
     #[test]
     fn no_line_of_a_script_is_its_key() {
         let file = "7\n1798954979\n2000000\neval\nlocal a =\n1\nsecret\n0\n192.0.2.9:5";

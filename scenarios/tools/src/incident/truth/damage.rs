@@ -29,6 +29,10 @@ pub(super) enum Damage {
     CutLines,
     ShortIds,
     NoBreakSpaces,
+    /// All clocks go forward or back by an hour.
+    DaylightSaving,
+    /// A collector writes before each line, and may replace its date.
+    Prefixes,
 }
 
 /// The log of one node: the true time of each line, and its text.
@@ -63,7 +67,7 @@ const SEARCHES: [&[&str]; 8] = [
 ];
 
 impl Damage {
-    pub(super) const ALL: [Self; 17] = [
+    pub(super) const ALL: [Self; 19] = [
         Self::Nothing,
         Self::SomeNodes,
         Self::TimeWindow,
@@ -81,7 +85,12 @@ impl Damage {
         Self::CutLines,
         Self::NoBreakSpaces,
         Self::Several,
+        Self::DaylightSaving,
+        Self::Prefixes,
     ];
+
+    /// Those that [`Self::Several`] chooses from. The kept seeds depend on their number.
+    const COMBINED: std::ops::Range<usize> = 1..16;
 
     pub(super) const fn removes_lines(self) -> bool {
         matches!(
@@ -113,7 +122,7 @@ impl Damage {
             has_config: draw % 2 == 1,
             is_complete: !self.removes_lines() && self != Self::OtherClocks,
         };
-        let chosen = [(); 3].map(|()| dice.pick(&Self::ALL[1..Self::ALL.len() - 1]));
+        let chosen = [(); 3].map(|()| dice.pick(&Self::ALL[Self::COMBINED]));
         for damage in Self::ALL
             .into_iter()
             .filter(|it| *it == self || self == Self::Several && chosen.contains(it))
@@ -169,6 +178,14 @@ impl Damage {
                     for (_, text) in logs.iter_mut().flat_map(|log| &mut log.lines) {
                         *text = text.replace(&id, &format!("{}{mark}", &id[..length]));
                     }
+                }
+            }
+            Self::DaylightSaving => change_clocks(logs, world.end_ms, dice),
+            Self::Prefixes => {
+                let form = dice.below(4);
+                let lines = logs.iter_mut().flat_map(|log| &mut log.lines);
+                for (number, (_, text)) in lines.enumerate() {
+                    *text = prefixed(text, form, number).unwrap_or(text.clone());
                 }
             }
             Self::ListAfterwards => given.list = Some(list(world)),
@@ -252,6 +269,52 @@ fn cut(text: &mut String, columns: usize, mark: &str) {
     if let Some((end, _)) = text.char_indices().nth(columns) {
         text.replace_range(end.., mark);
     }
+}
+
+/// At any moment of the run.
+fn change_clocks(logs: &mut [Log], end_ms: i64, dice: &mut Dice) {
+    const HOUR_MS: i64 = 3_600_000;
+    let (moment, by_ms) = dice.pick(&[
+        ("8 Mar 2026 02:00:00", HOUR_MS),
+        ("29 Mar 2026 01:00:00", HOUR_MS),
+        ("25 Oct 2026 03:00:00", -HOUR_MS),
+        ("1 Nov 2026 02:00:00", -HOUR_MS),
+    ]);
+    let (moment_ms, _) = dates::parse(moment.as_bytes()).unwrap();
+    let change_ms = dice.number_below(end_ms as u64) as i64;
+    for (true_ms, text) in logs.iter_mut().flat_map(|log| &mut log.lines) {
+        let dated = text.split_once(' ').map_or("", |(_, dated)| dated);
+        let Some((logged_ms, _)) = dates::parse(dated.as_bytes()) else {
+            continue;
+        };
+        let since_ms = *true_ms - change_ms;
+        let local_ms = moment_ms + since_ms + if since_ms >= 0 { by_ms } else { 0 };
+        *text = shifted(text, local_ms - logged_ms).unwrap();
+    }
+}
+
+fn prefixed(text: &str, form: usize, number: usize) -> Option<String> {
+    let (start, dated) = text.split_once(' ')?;
+    let (at_ms, rest) = dates::parse(dated.as_bytes())?;
+    let rest = String::from_utf8_lossy(rest);
+    let (day, time) = (&dates::file_name(at_ms)[..10], dates::time_of_day(at_ms));
+    let level = if rest.starts_with(" #") {
+        "WARN"
+    } else {
+        "INFO"
+    };
+    Some(match form {
+        0 => format!(
+            "#{number} {} {time} [{level}] {text}",
+            day.replace('-', "/")
+        ),
+        1 => format!("time=\"{day}T{time}Z\" level={level} msg={text}"),
+        2 => format!("{day}T{time}Z {start}{rest}"),
+        _ => {
+            let klog = format!("{}{}", &level[..1], day[5..].replace('-', ""));
+            format!("{number} {klog} {time}000 7 run.go:{number}] {start}{rest}")
+        }
+    })
 }
 
 fn shifted(text: &str, by_ms: i64) -> Option<String> {
