@@ -191,7 +191,7 @@ fn outages(change: fn(&str) -> String) -> Vec<(RealCluster, &'static [&'static s
     let hanging = [(NodeId::from_hex(id(2).as_bytes()).unwrap(), hanging)];
     let dead = list(&[(3, ",fail"), (6, ",fail")]).replace("connected 10923", "disconnected 10923");
     let migrating = list(&[]).replace("0-5460", &format!("0-5460 [7->-{}]", id(6)));
-    let migrating = migrating.replace(&format!("slave {} 0 0 3", id(3)), "master,fail - 0 0 3");
+    let migrating = migrating.replace(&format!("slave {} 0 0 3", id(3)), "master,fail - 0 0 99");
     let with_gap = list(&[]).replace("10923-16383", "10923-16000");
     let with_gap = format!("{with_gap}cluster_state:fail\ncluster_slots_assigned:16001\n");
     vec![
@@ -210,7 +210,7 @@ fn outages(change: fn(&str) -> String) -> Vec<(RealCluster, &'static [&'static s
         ),
         (
             of(&migrating),
-            &["r1 to a safe place", "finish the migration"],
+            &["r1 to a safe place", "a script that closes the slot"],
         ),
         (of(&with_gap), &["r1 stopped", "slots 16001-16383"]),
     ]

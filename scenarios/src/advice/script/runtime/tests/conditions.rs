@@ -190,7 +190,11 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         case(on_other, "alone", "replica"),
         case(Fact::OwnerIsGone(SLOT), "alone", "replica"),
         case(sees_owner, "replica", "alone"),
-        case(Fact::HasClosed(slots()), "alone", "master"),
+        case(
+            Fact::HasClosed(vec![SlotRange { first: 1, last: 1 }]),
+            "alone",
+            "master",
+        ),
         case(Fact::PodIsReady, "master", "alone"),
     ]
 }
