@@ -117,9 +117,18 @@ pub(super) fn only_in_backups(imported: &Imported<'_>) -> impl Iterator<Item = S
         .filter(move |shard| !shard.copies.iter().any(has_other_file))
         .filter_map(|shard| {
             let slots = describe_slots(&imported.nodes.get(shard.master)?.node.slots.ranges());
-            Some(sentence!(
-                "No copy of {slots} has a key. If there were any, only a backup has them."
-            ))
+            let copies = shard.copies.iter();
+            let unloaded = copies.filter(|copy| imported.may_have_ignored_file(copy));
+            let names = imported.names(unloaded.map(|copy| copy.node));
+            Some(if names.is_empty() {
+                sentence!("No copy of {slots} has a key. If there were any, only a backup has them.")
+            } else {
+                sentence!(
+                    "No node has loaded a key of {slots}. A node loads only one kind of file, so the other one may have them: \
+                     copy the files of {} before the next save.",
+                    Sentence::nodes(names)
+                )
+            })
         })
 }
 

@@ -10,6 +10,7 @@ use super::chore::{Chore, Kind, Role};
 use super::pod_act::PodAct;
 use super::step::{Action, Fact, Step, Word, config, words, words_with};
 use crate::drill::written::NewStep;
+use crate::import::facts::copies::data_file::DataFile;
 
 pub(crate) const NO_FAILOVER: &str = "cluster-replica-no-failover";
 pub(crate) const MIGRATION: &str = "cluster-allow-replica-migration";
@@ -93,8 +94,8 @@ pub(crate) enum Kept {
 pub(crate) enum Work {
     /// Starts a process that is down.
     Start,
-    /// The same, and it loads either its append-only file or its snapshot. A drill starts it with its own settings.
-    StartFrom { appendonly: bool },
+    /// The same, and it must load this file. A drill starts it with its own settings.
+    StartFrom(DataFile),
     /// Work whose result no node shows. Its nodes may be dead.
     Chores {
         chores: Vec<Chore>,
@@ -327,7 +328,7 @@ impl Work {
     fn step(&self, node: &str) -> Step {
         let step = Step::new(node, Action::ByHand(self.clone()));
         match self {
-            Self::Start | Self::StartFrom { .. } | Self::Find => step.until([Fact::Runs]),
+            Self::Start | Self::StartFrom(_) | Self::Find => step.until([Fact::Runs]),
             Self::Add { .. } => step.until([Fact::Answers]),
             Self::Reconnect => step.until([Fact::InSync]),
             Self::Keep { .. } | Self::Chores { .. } => step,
@@ -353,7 +354,7 @@ impl Work {
     pub(crate) fn in_drill(&self, node: &str) -> Vec<NewStep> {
         let restart = NewStep::new("restart", node);
         match self {
-            Self::Start | Self::StartFrom { .. } => vec![restart],
+            Self::Start | Self::StartFrom(_) => vec![restart],
             Self::Find => vec![restart.set("address", "new")],
             Self::Reconnect => vec![NewStep::new("resync", node)],
             Self::Add { .. } | Self::Chores { .. } | Self::Stop { .. } => Vec::new(),
@@ -373,13 +374,8 @@ impl Work {
         let node = Sentence::node(name);
         let as_chore = |kind, role| Some(Chore::of(kind, [name])?.sentence(&|_| role) + ".");
         Some(match self {
-            Self::Start => as_chore(Kind::Start { appendonly: None }, None)?,
-            Self::StartFrom { appendonly } => as_chore(
-                Kind::Start {
-                    appendonly: Some(*appendonly),
-                },
-                None,
-            )?,
+            Self::Start => as_chore(Kind::Start(None), None)?,
+            Self::StartFrom(file) => as_chore(Kind::Start(Some(*file)), None)?,
             Self::Find => sentence!("Find the address at which {} runs now.", node),
             Self::Reconnect => sentence!(
                 "Find in the log of {} why it does not sync, and remove the cause.",

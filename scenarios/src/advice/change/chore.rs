@@ -4,6 +4,7 @@ use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::act::Setting;
 use crate::diagnosis::phrases::{COPY, save_files};
+use crate::import::facts::copies::data_file::DataFile;
 use crate::import::facts::imported::Imported;
 
 #[derive(Clone, PartialEq, Debug)]
@@ -26,10 +27,10 @@ pub(crate) enum Kind {
     },
     SaveMemory,
     SaveFiles,
-    /// `None` if we do not know which of its files has the copy.
-    Start {
-        appendonly: Option<bool>,
-    },
+    /// `None` if its files do not matter, because it has no key or will copy its master.
+    Start(Option<DataFile>),
+    /// Before a start whose `redis.conf` has a lower limit than this one, in bytes.
+    KeepMaxmemory(u64),
     /// Ends a hold.
     Release,
     /// For a master that the others have forgotten. It would still believe that it owns its slots.
@@ -155,16 +156,24 @@ impl Chore {
                 )
             }
             Kind::SaveFiles => save_files(names),
-            Kind::Start { appendonly: None } => sentence!("Start {} with {its} files", who),
-            Kind::Start {
-                appendonly: Some(true),
-            } => sentence!(
+            Kind::Start(None) => sentence!("Start {} with {its} files", who),
+            Kind::Start(Some(DataFile::AppendOnly)) => sentence!(
                 "Start {} with appendonly yes, to load {its} append-only file",
                 who
             ),
-            Kind::Start {
-                appendonly: Some(false),
-            } => sentence!("Start {} with appendonly no, to load {its} snapshot", who),
+            Kind::Start(Some(DataFile::Snapshot)) => {
+                sentence!("Start {} with appendonly no, to load {its} snapshot", who)
+            }
+            Kind::Start(Some(DataFile::LastWritten)) => sentence!(
+                "Start {} with {its} files, once redis.conf has the appendonly that the nodes last ran with (aof_enabled in \
+                 INFO). The other value loads an old file",
+                who
+            ),
+            Kind::KeepMaxmemory(bytes) => sentence!(
+                "Put maxmemory {bytes} into the redis.conf of {}, as the nodes run with. With its lower limit, a start can \
+                 evict keys",
+                names
+            ),
             Kind::Release if is_one => {
                 sentence!("Now {} may start. It resyncs from its master", names)
             }

@@ -87,7 +87,7 @@ impl Task {
 
 impl Act {
     const fn is_start(&self) -> bool {
-        matches!(self, Self::ByHand(Work::Start | Work::StartFrom { .. }))
+        matches!(self, Self::ByHand(Work::Start | Work::StartFrom(_)))
     }
 
     /// A node overwrites its replicas as soon as it has loaded its files, or has won an election.

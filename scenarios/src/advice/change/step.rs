@@ -85,6 +85,8 @@ pub(crate) enum Fact {
     LoadedWith {
         appendonly: bool,
     },
+    /// It has the same `appendonly` as this running node.
+    LoadedLike(String),
     IsMaster,
     InSync,
     Serves,
@@ -250,6 +252,7 @@ impl Fact {
             | Self::HasPosition(_)
             | Self::IsNotBeyond(_)
             | Self::LoadedWith { .. }
+            | Self::LoadedLike(_)
             | Self::OwnerRuns(_)
             | Self::Owns(_)
             | Self::CopiedBy(_)
@@ -288,6 +291,7 @@ impl Fact {
             | Self::HasPosition(_)
             | Self::IsNotBeyond(_)
             | Self::LoadedWith { .. }
+            | Self::LoadedLike(_)
             | Self::OwnerRuns(_)
             | Self::Owns(_)
             | Self::CopiedBy(_)
@@ -298,10 +302,11 @@ impl Fact {
         }
     }
 
-    /// The other node that must have the keys.
+    /// The other node that it is compared with.
     pub(crate) fn holder(&self) -> Option<&str> {
         if let Self::CopiedBy(holder)
         | Self::KeysAreOn(holder)
+        | Self::LoadedLike(holder)
         | Self::HasNoMoreKeys { than: holder, .. } = self
         {
             Some(holder)
@@ -320,7 +325,7 @@ impl Fact {
 }
 
 impl Check {
-    /// Its own node, and the one that must have the keys.
+    /// Its own node, and the one that it is compared with.
     pub(crate) fn asked(&self) -> impl Iterator<Item = &str> {
         [self.node.as_str()].into_iter().chain(self.fact.holder())
     }

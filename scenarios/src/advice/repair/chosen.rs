@@ -159,6 +159,9 @@ impl<'a> Chosen<'a> {
         let mut at_risk = kept.at_risk.clone();
         if gives_up {
             at_risk.extend(imported.unplaced());
+            let copies = shard.copies.iter();
+            let unloaded = copies.filter(|copy| imported.may_have_ignored_file(copy));
+            at_risk.extend(unloaded.map(|copy| copy.node));
         }
         if gives_up || kept.copy.as_ref().is_some_and(ShardCopy::has_unseen_files) {
             at_risk.extend(imported.of_foreign_history());
@@ -301,11 +304,13 @@ impl<'a> Chosen<'a> {
     }
 
     fn heir(&self, layout: &Layout, shard: &Shard, copy: &ShardCopy) -> Option<Heir> {
-        let start = match (copy.place, copy.needs_appendonly()) {
-            (Place::Memory | Place::LoadedFiles, _) => None,
-            (_, Some(appendonly)) => Some(Work::StartFrom { appendonly }),
-            _ if self.imported.is_displaced(copy.node) => Some(Work::Find),
-            _ => Some(Work::Start),
+        let start = match self.imported.file_to_load(copy) {
+            _ if copy.runs() => None,
+            _ if copy.place == Place::Files && self.imported.is_displaced(copy.node) => {
+                Some(Work::Find)
+            }
+            Some(file) => Some(Work::StartFrom(file)),
+            None => Some(Work::Start),
         };
         // A former master starts as one, and draws a new replication id.
         let keeps_id = copy.runs() || copy.holder == Holder::Other;
@@ -336,12 +341,14 @@ pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Ap
         let is_off = answers.setting_in_info("appendonly") == Some("no");
         return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
     }
+    if copy.place == Place::Files && imported.is_displaced(copy.node) {
+        return None;
+    }
     let usual = declared.or_else(|| known.running("appendonly").value());
-    match (copy.needs_appendonly()?, usual) {
-        // It may have been turned on only with `CONFIG SET`.
-        (true, _) if declared.is_none() => Some(Appendonly::Check(true)),
+    match (imported.file_to_load(copy)?.appendonly()?, declared) {
         (true, Some("yes")) | (false, Some("no")) => None,
-        (false, Some(_)) => Some(Appendonly::MustBeOn),
+        (false, _) if usual == Some("yes") => Some(Appendonly::MustBeOn),
+        // What the nodes run with may have been set only with `CONFIG SET`.
         (value, _) => Some(Appendonly::Check(value)),
     }
 }

@@ -55,13 +55,12 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     sort_by_key(&mut in_turn, |copy| {
         Appendonly::turn(chosen::appendonly(imported, copy))
     });
-    let values: IndexSet<_> = in_turn.iter().map(|copy| copy.needs_appendonly()).collect();
-    for appendonly in values {
-        let heirs = chosen
-            .heirs()
-            .filter(|copy| copy.needs_appendonly() == appendonly);
+    let file_of = |copy| imported.file_to_load(copy);
+    let files: IndexSet<_> = in_turn.into_iter().map(file_of).collect();
+    for file in files {
+        let heirs = chosen.heirs().filter(|copy| file_of(copy) == file);
         chores.extend(Chore::of(
-            Kind::Start { appendonly },
+            Kind::Start(file),
             imported.names(heirs.map(|copy| copy.node)),
         ));
     }

@@ -80,8 +80,8 @@ impl Open {
         }
         open.not_to_start.extend(guard::outdated(imported));
         open.files.extend(imported.may_have_last_copy());
-        // These are not worth another round by themselves, because their files are saved before their start.
-        if !open.files.is_empty() {
+        // These are worth another round only if nothing else tells which file they must load.
+        if !open.files.is_empty() || imported.known.differ_in_appendonly() {
             open.files.extend(imported.unseen_heirs());
         }
         open
@@ -249,11 +249,10 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &Kept) -> Option<Vec<NextSt
     let is_stopped = |node: &usize| imported.nodes.get(*node).is_some_and(|named| named.is_lost);
     let (stopped, running): (Vec<usize>, Vec<usize>) =
         kept.at_risk.iter().copied().partition(is_stopped);
-    let appendonly = copy.needs_appendonly();
     let chores = [
         Chore::of(Kind::SaveFiles, imported.names(stopped)),
         Chore::of(Kind::SaveMemory, imported.names(running)),
-        Chore::of(Kind::Start { appendonly }, [&named.name]),
+        Chore::of(Kind::Start(imported.file_to_load(copy)), [&named.name]),
         chosen::appendonly(imported, copy).and_then(|own| Chore::of(own.by_hand(), [&named.name])),
     ];
     let mut steps: Vec<NextStep> = chores

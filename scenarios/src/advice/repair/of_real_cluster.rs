@@ -310,7 +310,7 @@ fn start_of_idle_masters(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
             && !named.is_added
             && is_alone(named)
     })?;
-    let start = Chore::of(Kind::Start { appendonly: None }, idle)?;
+    let start = Chore::of(Kind::Start(Some(imported.known.usual_file())), idle)?;
     Some(vec![start.step(imported), NextStep::new(SLOTS_ARE_LEFT)])
 }
 

@@ -107,17 +107,17 @@ fn chores_before(change: &Change) -> Vec<Chore> {
     let has_starts = change.title_after_starts.is_some();
     let mut chores: Vec<Chore> = Vec::new();
     for (node, act) in change.acts() {
-        let appendonly = if *act == Act::ByHand(Work::Start) && has_starts {
+        let file = if *act == Act::ByHand(Work::Start) && has_starts {
             None
-        } else if let (Act::ByHand(Work::StartFrom { appendonly }), true) = (act, has_starts) {
-            Some(*appendonly)
+        } else if let (Act::ByHand(Work::StartFrom(file)), true) = (act, has_starts) {
+            Some(*file)
         } else if matches!(act, Act::Wait(_) | Act::ByHand(Work::Chores { .. })) {
             chores.extend_from_slice(act.chores());
             continue;
         } else {
             break;
         };
-        Chore::add(&mut chores, Kind::Start { appendonly }, node);
+        Chore::add(&mut chores, Kind::Start(file), node);
     }
     chores
 }
@@ -127,7 +127,7 @@ fn action(change: &Change) -> Sentence {
     let has_turns = acts.any(|(_, act)| {
         matches!(
             act,
-            Act::ByHand(Work::Start | Work::StartFrom { .. } | Work::Stop { .. })
+            Act::ByHand(Work::Start | Work::StartFrom(_) | Work::Stop { .. })
         )
     });
     match &change.title_after_starts {

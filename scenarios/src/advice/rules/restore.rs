@@ -148,18 +148,19 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     for restore in restores {
         change.on_each([layout.name(restore.master)], stop(layout, restore));
     }
-    change.tasks.retain(|task| !task.acts.is_empty());
     for (restore, heir, work) in &down {
         start(layout, restore, heir, work, &mut change);
     }
     for (_, heir, work) in down {
         let name = layout.name(heir.node);
         change.on(name, [Act::Wait(Fact::HasLoaded)]);
-        if let Work::StartFrom { appendonly } = *work {
-            change.on(name, [Act::Wait(Fact::LoadedWith { appendonly })]);
-        }
+        change.on_each(
+            [name],
+            has_loaded_its_copy(layout, name, work).map(Act::Wait),
+        );
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
+    change.tasks.retain(|task| !task.acts.is_empty());
     // A start can take minutes, so we ask this after it too.
     for fact in restores
         .iter()
@@ -172,6 +173,18 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
         Some(meeting) => change.then(&meeting),
         None => change,
     }
+}
+
+/// `None` if it has no file with a key, or if no other node runs.
+fn has_loaded_its_copy(layout: &Layout, heir: &str, start: &Work) -> Option<Fact> {
+    let Work::StartFrom(file) = start else {
+        return None;
+    };
+    let Some(appendonly) = file.appendonly() else {
+        let other = witness(layout).filter(|witness| *witness != heir)?;
+        return Some(Fact::LoadedLike(other.to_owned()));
+    };
+    Some(Fact::LoadedWith { appendonly })
 }
 
 /// The node that a script asks about others. One without a shard may have been reset, and not know who owns the slots.
@@ -299,6 +312,7 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
     save_heirs(layout, restores, &mut change);
+    keep_maxmemory(layout, restores, &mut change);
     for restore in restores {
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
@@ -356,6 +370,27 @@ fn save_heirs(layout: &Layout, restores: &[Restore], change: &mut Change) {
         .any(|restore| stop(layout, restore).is_some());
     let first = names.first().copied().filter(|_| !has_stop);
     change.save_before(first, Chore::of(Kind::SaveFiles, names));
+}
+
+/// A node that starts with a lower `maxmemory` than it ran with evicts keys, and the last count takes that for normal.
+fn keep_maxmemory(layout: &Layout, restores: &[Restore], change: &mut Change) {
+    let differences = layout.next_start.differences.iter();
+    for difference in differences.filter(|difference| difference.directive == "maxmemory") {
+        let bytes = |value: &str| value.parse::<u64>().ok();
+        let Some((running, next)) = bytes(&difference.running).zip(bytes(&difference.next)) else {
+            continue;
+        };
+        let is_lower = next != 0 && (running == 0 || next < running);
+        let heirs = started(restores).filter(|(_, heir, work)| {
+            matches!(work, Work::StartFrom(_))
+                && !heir.is_loading
+                && difference.nodes.contains(&heir.node)
+        });
+        let names: Vec<&str> = heirs.map(|(_, heir, _)| layout.name(heir.node)).collect();
+        if is_lower && let Some(first) = names.first().copied() {
+            change.save_before(Some(first), Chore::of(Kind::KeepMaxmemory(running), names));
+        }
+    }
 }
 
 fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {

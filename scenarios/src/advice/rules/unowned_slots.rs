@@ -93,8 +93,8 @@ pub(crate) fn if_forgotten(imported: &Imported<'_>) -> Option<NextStep> {
     Some(NextStep {
         when: Some("a stopped master that the cluster has forgotten had these slots".into()),
         ..NextStep::new(
-            "Skip the next step. Copy the files of the stopped nodes of its shard to a safe place, start that master, and give \
-             `redrill incident` its address too",
+            "Skip the next step. Copy the files of the stopped nodes of its shard to a safe place, start that master with the \
+             appendonly that the other nodes run with, and give `redrill incident` its address too",
         )
     })
 }

@@ -146,6 +146,7 @@ impl<'a> Lines<'a> {
             Fact::HasLoaded => "has loading:0".to_owned(),
             Fact::LoadedWith { appendonly: true } => "loaded_with yes".to_owned(),
             Fact::LoadedWith { appendonly: false } => "loaded_with no".to_owned(),
+            Fact::LoadedLike(other) => format!("loaded_like {}", handle(other)),
             Fact::IsMaster => "is_master".to_owned(),
             Fact::InSync => "in_sync".to_owned(),
             Fact::Serves => "sees cluster_state:ok".to_owned(),

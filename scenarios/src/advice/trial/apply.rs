@@ -251,7 +251,7 @@ pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, Strin
             Act::ByHand(Work::Find) => layout = with_condition(&layout, Some(Condition::Down))?,
             Act::ByHand(
                 Work::Start
-                | Work::StartFrom { .. }
+                | Work::StartFrom(_)
                 | Work::Chores { .. }
                 | Work::Stop { .. }
                 | Work::Keep { .. }

@@ -1,12 +1,13 @@
 //! ## master-restarted-empty
 //!
 //! A master has started later than its replica, has loaded no key, and has far fewer than other masters. It has probably restarted
-//! without its data before a failover, and its replica has copied that. Its log decides it. Only a backup then has the keys.
+//! without its data before a failover, and its replica has copied that. Its log decides it. The keys are then only in
+//! a backup, or in a file that the master has not loaded because it started with another `appendonly`.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_reports::text::counted;
 
-use crate::diagnosis::phrases::warning;
+use crate::diagnosis::phrases::{COPY, warning};
 use crate::diagnosis::replies::Pair;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::logged::Logged;
@@ -55,9 +56,15 @@ pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnosti
     )
     .nodes([name])
     .evidence([evidence])
-    .cautions(["Keep your backups from before that start."])
-    .next(NextStep::new("Give `redrill incident` its log too"));
-    Some(found)
+    .cautions(["Keep your backups from before that start."]);
+    let save = imported.known.may_have_unloaded_files().then(|| {
+        let step = "Copy its files before its next save. It loads only one kind of file, and the other one may have the keys";
+        NextStep::new(step).command(COPY)
+    });
+    let steps = save
+        .into_iter()
+        .chain([NextStep::new("Give `redrill incident` its log too")]);
+    Some(steps.fold(found, Diagnostic::next))
 }
 
 /// The count leaves out an append-only file. A former replica may have got keys from its master, up to its second offset.

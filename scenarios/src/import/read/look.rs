@@ -112,6 +112,10 @@ impl Fields<'_> {
 }
 
 impl AppendOnlyFile {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.command_bytes == 0 && self.base.as_ref().is_none_or(|base| base.keys == 0)
+    }
+
     /// Its time has only seconds, so the same second counts too.
     pub(crate) const fn has_changed_since(&self, unix_ms: u64) -> bool {
         self.changed_s >= unix_ms / 1000

@@ -120,7 +120,7 @@ fn effects(layout: &Layout, node: &str, act: &Act) -> Option<Effects> {
             ([own(&["role"]), of_master].concat(), Until::Waited)
         }
         Act::Join { .. } | Act::LogIn { .. } => (own(&["state", "silence"]), Until::Waited),
-        Act::ByHand(Work::Start | Work::StartFrom { .. } | Work::Find) => {
+        Act::ByHand(Work::Start | Work::StartFrom(_) | Work::Find) => {
             (own(&["restart", "role", "state", "keys"]), Until::Changed)
         }
         Act::ByHand(Work::Add { .. } | Work::Reconnect | Work::RestartWith(_))

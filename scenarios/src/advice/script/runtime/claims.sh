@@ -33,6 +33,7 @@ says_is_master() { echo "$node is a master"; }
 says_in_sync() { echo "$node is in sync with its master"; }
 says_aof_is_written() { echo "$node has written its append-only file"; }
 says_loaded_with() { echo "$node has started with appendonly $1"; }
+says_loaded_like() { echo "$node has started with the appendonly of $1"; }
 says_sees() {
   case $1 in
     cluster_state:ok) echo "$node sees the cluster as up" ;;

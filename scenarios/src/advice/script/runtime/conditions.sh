@@ -39,6 +39,16 @@ loaded_with() {
   refute "$node has not loaded the copy to keep. End it with kill -9 at once," \
     "before it saves. Then start it with appendonly $1."
 }
+# loaded_like NODE, if we do not know which file is the current one.
+loaded_like() {
+  info || return
+  own=$(field aof_enabled) own_node=$node
+  on "$1" info || return
+  [ "$(field aof_enabled)" != "$own" ] || return 0
+  refute "$own_node has started with another appendonly than $node runs with." \
+    'If it ran with that value too, it has loaded an old file. Then end it' \
+    'with kill -9 at once, before it saves, and start it with that value.'
+}
 sees() {
   ask CLUSTER INFO
   only "^${1%%:*}:"

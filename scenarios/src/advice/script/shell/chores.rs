@@ -46,7 +46,8 @@ impl Shell<'_> {
             | Kind::Kill
             | Kind::StopStranger
             | Kind::StopMaster { .. }
-            | Kind::Start { .. }
+            | Kind::Start(_)
+            | Kind::KeepMaxmemory(_)
             | Kind::Release
             | Kind::NeverStart
             | Kind::MatchAppendonly(_) => Vec::new(),

@@ -4,6 +4,7 @@
 //! `seen` says what the evidence shows of each, `order` and `hints` which one contains which, and `choice` what follows.
 
 pub(crate) mod choice;
+pub(crate) mod data_file;
 mod hints;
 mod last_contact;
 mod lone;
@@ -149,15 +150,6 @@ impl ShardCopy {
     /// A node loads one kind of file, and its next save overwrites the other. So not even its own start is safe.
     pub(crate) fn may_have_other_file(&self) -> bool {
         self.has_unseen_files() || self.seen().is_some_and(|seen| seen.has_other_file)
-    }
-
-    /// With which value the node loads this copy, if the look has shown that.
-    pub(crate) const fn needs_appendonly(&self) -> Option<bool> {
-        match self.place {
-            Place::Snapshot => Some(false),
-            Place::AppendOnlyFile => Some(true),
-            Place::Memory | Place::LoadedFiles | Place::Files => None,
-        }
     }
 
     pub(crate) const fn can_serve(&self) -> bool {

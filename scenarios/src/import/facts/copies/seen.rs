@@ -3,6 +3,7 @@
 use redrill_node::{NodeFlags, NodeId};
 use redrill_sim::judge::cluster_state::Process;
 
+use super::data_file::DataFile;
 use super::last_contact::{Heard, LastContact, link_end_ms, started_ms};
 use super::{Content, Holder, Place, Seen, ShardCopy};
 use crate::import::facts::imported::{Imported, NamedNode};
@@ -215,20 +216,31 @@ impl Evidence<'_> {
     /// A node loads only one kind of file, and the other one can be months old. With `appendonly yes`, a later snapshot
     /// has the same keys. But that may have been switched on or off without a restart, so otherwise the later file counts.
     fn best_file(&self, look: &Look) -> (Place, Seen) {
-        let appends = self.imported.known.running("appendonly").value() == Some("yes");
+        let known = self.imported.known;
+        let appends = known.running("appendonly").value() == Some("yes");
+        let is_much_later = |snapshot: &Snapshot, file: &AppendOnlyFile| {
+            snapshot.saved_s > file.changed_s.saturating_add(MUCH_LATER_S)
+        };
+        let is_current = |file: &AppendOnlyFile, snapshot: &Snapshot| {
+            let is_only_declared = known.usual_file() != DataFile::AppendOnly;
+            appends && !file.is_empty() && !(is_only_declared && is_much_later(snapshot, file))
+        };
         let mut nothing = Seen::default();
         match (&look.append_only, &look.snapshot) {
             (Some(Ok(file)), Some(Ok(snapshot)))
-                if snapshot.saved_s > file.changed_s
-                    && (!appends || Seen::of_append_only_file(file).keys == Some(0)) =>
+                if snapshot.saved_s > file.changed_s && !is_current(file, snapshot) =>
             {
-                return (Place::Snapshot, self.of_snapshot(snapshot));
+                // The node may have started without that file, and saved what it had then.
+                let seen = Seen {
+                    has_other_file: !file.is_empty(),
+                    ..self.of_snapshot(snapshot)
+                };
+                return (Place::Snapshot, seen);
             }
             (Some(Ok(file)), snapshot) if appends || *snapshot != Some(Err(Unreadable)) => {
                 let mut seen = self.of_appended(file, None);
                 let mut saved = snapshot.iter().flatten();
-                seen.has_other_file =
-                    saved.any(|later| later.saved_s > file.changed_s.saturating_add(MUCH_LATER_S));
+                seen.has_other_file = saved.any(|later| is_much_later(later, file));
                 return (Place::AppendOnlyFile, seen);
             }
             (file, Some(Ok(snapshot))) if file.is_none() || !appends => {

@@ -282,7 +282,8 @@ impl RealCluster {
             .map_or(Fact::Unknown, |answers| self.observed_by(answers, name))
     }
 
-    fn observed(&self, name: &str) -> Fact<'_> {
+    /// What most nodes, or the replies without a sender, say that they run with.
+    pub(super) fn observed(&self, name: &str) -> Fact<'_> {
         let of_nodes = Vec::from_iter(
             self.answers
                 .values()

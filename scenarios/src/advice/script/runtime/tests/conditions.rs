@@ -182,6 +182,7 @@ fn facts(stream: &str) -> Vec<Case<Fact>> {
         case(Fact::IsNotBeyond(position(1 << 40)), "replica", "alone"),
         case(Fact::LoadedWith { appendonly: true }, "replica", "master"),
         case(Fact::LoadedWith { appendonly: false }, "master", "replica"),
+        case(Fact::LoadedLike("master".to_owned()), "alone", "replica"),
         case(Fact::LostContact("master".to_owned()), "alone", "replica"),
         case(Fact::SeesDown("master".to_owned()), "alone", "replica"),
         case(Fact::OwnerRuns(SLOT), "replica", "alone"),
