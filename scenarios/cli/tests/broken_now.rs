@@ -330,3 +330,31 @@ fn a_nodes_conf_gets_a_look_at_the_files_first_whatever_damage_it_shows() {
         );
     }
 }
+
+#[test]
+fn further_files_of_a_stopped_cluster_do_not_remove_the_warning_to_start_none() {
+    let folder = tempfile::tempdir().unwrap();
+    let before = list("master") + "vars currentEpoch 3 lastVoteEpoch 0\n";
+    let after_failover = before.replace("0 0 2 connected", "0 0 4 connected");
+    let log = "7:M 09 Jan 2027 09:03:19.100 * Ready to accept connections\n\
+               7:M 09 Jan 2027 09:03:21.200 # Cluster state changed: ok\n";
+    for (name, text) in [
+        ("a.conf", &*before),
+        ("b.conf", &after_failover),
+        ("a.log", log),
+    ] {
+        std::fs::write(folder.path().join(name), text).unwrap();
+    }
+    for inputs in [
+        &["b.conf"][..],
+        &["b.conf", "a.log"],
+        &["a.conf", "b.conf"],
+        &["."],
+    ] {
+        let out = one_line(&redrill(folder.path(), &[&["incident"], inputs].concat()).out);
+        for words in ["Start none yet", "look.sh", "b.conf"] {
+            assert!(out.contains(words), "{inputs:?}: {out}");
+        }
+        assert!(!out.contains("a quorum"), "{inputs:?}: {out}");
+    }
+}

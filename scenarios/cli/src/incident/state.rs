@@ -36,7 +36,8 @@ pub(super) fn add<'a>(
     let present = diagnosis.map_or_else(|| cluster.examine_replies(), of_nodes);
     let mut present = join([present, warnings].concat());
     let mut whole = diagnosis.filter(|diagnosis| !diagnosis.is_partial);
-    if !has_logs && let Some(doubt) = whole.and_then(|whole| whole.only_files.clone()) {
+    // Logs end in the past, so they show no more than a `nodes.conf` whether a node runs now.
+    if let Some(doubt) = whole.and_then(|whole| whole.only_files.clone()) {
         present.push(doubt);
         whole = None;
     }

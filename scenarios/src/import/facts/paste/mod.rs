@@ -7,6 +7,8 @@ mod known;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Reverse;
+
 use redrill_node::NodeId;
 
 use super::real_cluster::RealCluster;
@@ -48,6 +50,15 @@ struct List {
 }
 
 impl List {
+    /// The highest first. Each failover and each end of a migration raises one.
+    fn epochs(&self) -> Vec<u64> {
+        let nodes = lists::printed_nodes(&self.text).unwrap_or_default();
+        let mut epochs: Vec<u64> = nodes.iter().map(|node| node.config_epoch).collect();
+        epochs.sort_unstable();
+        epochs.reverse();
+        epochs
+    }
+
     /// Prose with a node id looks like a damaged list, so each further attempt has fewer lines.
     fn find(lines: &Lines) -> Option<Self> {
         let is_list = |text: &str| lists::printed_nodes(text).is_ok_and(|nodes| !nodes.is_empty());
@@ -259,16 +270,18 @@ impl Material {
         }
     }
 
-    /// A `nodes.conf` can be old, so it counts only if there is no other list.
+    /// A `nodes.conf` can be old, so it counts only if there is no other list. Of several, we take the one that has seen
+    /// the last failover.
     fn lists(&self) -> Vec<(&str, &List)> {
         let files = self.files.iter();
-        let mut lists: Vec<_> = files
-            .filter_map(|file| Some((file.name.as_str(), file.list.as_ref()?)))
-            .collect();
-        if lists.len() > 1 {
-            lists.retain(|(_, list)| !list.is_state_file);
+        let all = files.filter_map(|file| Some((file.name.as_str(), file.list.as_ref()?)));
+        let (state_files, replies): (Vec<_>, Vec<_>) =
+            all.partition(|(_, list)| list.is_state_file);
+        if !replies.is_empty() {
+            return replies;
         }
-        lists
+        let each = state_files.into_iter();
+        Vec::from_iter(each.min_by_key(|(_, list)| Reverse(list.epochs())))
     }
 }
 
