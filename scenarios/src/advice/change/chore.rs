@@ -7,6 +7,8 @@ use crate::diagnosis::phrases::{COPY, save_files};
 use crate::import::facts::copies::data_file::DataFile;
 use crate::import::facts::imported::Imported;
 
+const ENABLE_RESTARTS: &str = "Enable each automatic restart that you have disabled";
+
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Chore {
     pub(crate) kind: Kind,
@@ -40,6 +42,8 @@ pub(crate) enum Kind {
         setting: Setting,
         when: &'static str,
     },
+    /// For a replica that may not stand for election. Nothing shows whether an earlier step or its owner has barred it.
+    LiftBar,
     /// For a node that runs with this value, if we cannot give it that of its next start.
     MatchAppendonly(bool),
 }
@@ -129,7 +133,7 @@ impl Chore {
         let its = if is_one { "its" } else { "their" };
         match &self.kind {
             Kind::Hold => sentence!(
-                "Keep {} stopped, and disable {its} automatic restart. A start can overwrite the newest copy",
+                "Keep {} stopped, and disable {its} automatic restart for now. A start can overwrite the newest copy",
                 who
             ),
             Kind::Kill => sentence!(
@@ -174,10 +178,14 @@ impl Chore {
                  evict keys",
                 names
             ),
-            Kind::Release if is_one => {
-                sentence!("Now {} may start. It resyncs from its master", names)
-            }
-            Kind::Release => sentence!("Now {} may start. They resync from their master", names),
+            Kind::Release if is_one => sentence!(
+                "Now {} may start. It resyncs from its master. {ENABLE_RESTARTS}",
+                names
+            ),
+            Kind::Release => sentence!(
+                "Now {} may start. They resync from their master. {ENABLE_RESTARTS}",
+                names
+            ),
             Kind::NeverStart => sentence!(
                 "Never start {} with {its} old nodes.conf again: the other nodes have forgotten that id",
                 names
@@ -185,6 +193,10 @@ impl Chore {
             Kind::SetBack { setting, when } => {
                 sentence!("When {when}, restore {} on {}", setting.line(), names)
             }
+            Kind::LiftBar => sentence!(
+                "If you or a stopped script have barred {} from elections for this repair, end that",
+                names
+            ),
             Kind::MatchAppendonly(false) => sentence!(
                 "If the next start of {} has appendonly yes, turn that on now. Otherwise that start ignores the snapshot",
                 names

@@ -2,6 +2,7 @@
 //!
 //! It would win its election within a second. The kernel takes a command meanwhile, and that comes first.
 
+use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_reports::summary::command_line;
 
@@ -11,15 +12,22 @@ use crate::drill::operations::ConfigCommand;
 use crate::import::facts::imported::Imported;
 use crate::import::read::node_line;
 
-/// `None` if none of these nodes is a replica.
-pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep> {
-    let is_replica = |node: &usize| {
+/// The step that bars them, and the one that ends that.
+#[derive(Default)]
+pub(super) struct Bar {
+    pub(super) set: Option<NextStep>,
+    pub(super) lift: Option<NextStep>,
+}
+
+/// It has no steps if none of these nodes is a replica that may stand.
+pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Bar {
+    let may_stand = |node: &usize| {
         let named = imported.nodes.get(*node);
-        named.is_some_and(|named| named.master.is_some())
+        named.is_some_and(|named| named.master.is_some() && !named.has(NodeFlags::NOFAILOVER))
     };
-    let replicas: Vec<usize> = silent.iter().copied().filter(is_replica).collect();
+    let replicas: Vec<usize> = silent.iter().copied().filter(may_stand).collect();
     if replicas.is_empty() {
-        return None;
+        return Bar::default();
     }
     let names = Sentence::nodes(imported.names(replicas.iter().copied()));
     let mut needed = Vec::new();
@@ -30,7 +38,12 @@ pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep>
             needed.push(sentence!("{name} to {}", meaning));
             required(&name)
         }
-        ConfigCommand::Disabled => return Some(without_config(names)),
+        ConfigCommand::Disabled => {
+            return Bar {
+                set: Some(without_config(names)),
+                lift: None,
+            };
+        }
     };
     if imported.known.has_needed_password() {
         needed.push("REDISCLI_AUTH to the password".into());
@@ -39,19 +52,30 @@ pub(super) fn bar(imported: &Imported<'_>, silent: &[usize]) -> Option<NextStep>
         let needed = Sentence::list(needed);
         sentence!("First set and export {}.", needed)
     });
-    let last = sentence!("Set {NO_FAILOVER} back after the repair.");
-    let commands = replicas.iter().map(|node| {
-        let client = client(imported, *node);
-        format!("{client} {config} SET {NO_FAILOVER} yes &")
-    });
-    Some(NextStep {
-        commands: commands.collect(),
-        cautions: first.into_iter().chain([last]).collect(),
+    let commands = |value: &str| {
+        let clients = replicas.iter().map(|node| client(imported, *node));
+        let lines = clients.map(|client| format!("{client} {config} SET {NO_FAILOVER} {value}"));
+        lines.collect()
+    };
+    let set = NextStep {
+        commands: commands("yes &"),
+        cautions: first.into_iter().collect(),
         ..NextStep::new(sentence!(
             "Bar {} from taking over with older data. This command waits until the process continues",
             names
         ))
-    })
+    };
+    let lift = NextStep {
+        commands: commands("no"),
+        ..NextStep::new(sentence!(
+            "When all shards serve again, let {} stand for election again",
+            names
+        ))
+    };
+    Bar {
+        set: Some(set),
+        lift: Some(lift),
+    }
 }
 
 fn without_config(names: Sentence) -> NextStep {

@@ -145,7 +145,7 @@ impl Open {
         let mut held = guard::hold(imported, &self.not_to_start);
         if self.missing(imported) == Some(Missing::Answers) {
             held.extend(guard::save(imported, &self.not_to_start));
-            held.extend(frozen::bar(imported, &self.silent));
+            held.extend(frozen::bar(imported, &self.silent).set);
         }
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
@@ -308,6 +308,9 @@ impl Inquiry {
         let mut steps = Vec::new();
         steps.extend(missing.map(|missing| open.step_for(missing, imported)));
         steps.extend(open.by_hand.clone());
+        if missing == Some(Missing::Answers) {
+            steps.extend(frozen::bar(imported, &open.silent).lift);
+        }
         let first = if steps.is_empty() {
             // Otherwise the repair has this step.
             let seeks_master =

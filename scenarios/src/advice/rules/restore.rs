@@ -324,7 +324,9 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
         }
         change.stakes.files.insert(name);
     }
-    change.remarks.extend(lasting_bars(layout, restores));
+    change
+        .afterwards
+        .extend(lift_earlier_bars(layout, restores));
     change.title_after_starts = is_by_hand.then(|| change.title.clone());
     let mut titles = first_titles(layout, restores);
     titles.extend(Some(change.title).filter(|title| !title.is_empty()));
@@ -421,17 +423,14 @@ fn add_stakes(layout: &Layout, restore: &Restore, change: &mut Change) {
     }
 }
 
-/// Nothing shows who has barred a replica, so we cannot lift that.
-fn lasting_bars(layout: &Layout, restores: &[Restore]) -> Option<Sentence> {
+/// The script lifts only its own bars, because a replica in a remote zone may be barred on purpose.
+fn lift_earlier_bars(layout: &Layout, restores: &[Restore]) -> Option<Chore> {
     let mut barred: Vec<usize> = restores
         .iter()
         .flat_map(|restore| layout.running_replicas_of(restore.master))
         .collect();
     barred.retain(|node| layout.state().members[*node].settings.no_failover == Ok(true));
-    let names = Sentence::nodes(layout.names(&barred));
-    (!barred.is_empty()).then(|| {
-        sentence!("{NO_FAILOVER} stays yes on {}. If a stopped repair has set it, set it to no afterwards.", names)
-    })
+    Chore::of(Kind::LiftBar, layout.names(&barred)).filter(|_| layout.operations.has_config())
 }
 
 /// If a replica has taken over since we looked, a node that starts copies that one. A forgotten master owns nothing.

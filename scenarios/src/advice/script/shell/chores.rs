@@ -3,6 +3,7 @@
 use redrill_reports::diagnostics::NextStep;
 
 use super::{Shell, UnknownNode};
+use crate::advice::change::act::NO_FAILOVER;
 use crate::advice::change::chore::{Chore, Kind, Role};
 use crate::advice::script::kubectl;
 use crate::diagnosis::phrases::COPY;
@@ -41,6 +42,7 @@ impl Shell<'_> {
             }
             Kind::SaveFiles => vec![COPY.to_owned()],
             Kind::SetBack { setting, .. } => set(&setting.line()),
+            Kind::LiftBar => set(&format!("{NO_FAILOVER} no")),
             Kind::MatchAppendonly(false) if self.operations.has_config() => set("appendonly yes"),
             Kind::Hold
             | Kind::Kill
