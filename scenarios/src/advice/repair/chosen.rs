@@ -148,7 +148,8 @@ impl<'a> Chosen<'a> {
         let imported = self.imported;
         let is_beyond_us = |copy: &ShardCopy| {
             copy.is_master()
-                && (copy.runs() && !shard.has_restarted || imported.nodes[shard.master].is_added)
+                && (copy.runs() && !shard.has_running_master
+                    || imported.nodes[shard.master].is_added)
         };
         let heir = match &kept.copy {
             Some(copy) if is_beyond_us(copy) => return None,
@@ -172,7 +173,7 @@ impl<'a> Chosen<'a> {
             !(is_heir(*node) && heir.as_ref().is_some_and(|heir| heir.start.is_some()))
         });
         let others = || shard.copies.iter().filter(|copy| !is_heir(copy.node));
-        let is_settled = shard.has_restarted && is_heir(shard.master);
+        let is_settled = shard.has_running_master && is_heir(shard.master);
         // An empty one may follow a wiped master, whose pings raise its offset.
         let contained = others().filter(|copy| {
             copy.runs()
@@ -185,8 +186,9 @@ impl<'a> Chosen<'a> {
             self.in_layout(layout, copy.node)
                 .zip(copy.seen()?.position.clone())
         });
-        let stopped = others()
-            .filter(|copy| imported.may_start(copy) || copy.is_master() && shard.has_restarted);
+        let stopped = others().filter(|copy| {
+            imported.may_start(copy) || copy.is_master() && shard.has_running_master
+        });
         let rivals = imported.state.replicas_of(shard.master).filter(|replica| {
             // One that only lacks the FAIL mark of its master can get that during the repair.
             let is_barred = matches!(
@@ -248,7 +250,7 @@ impl<'a> Chosen<'a> {
     fn fate(&self, shard: &Shard) -> Fate {
         let Imported { nodes, known, .. } = self.imported;
         match shard.of_listed_master() {
-            Some(master) if shard.has_restarted => Fate::Restarted {
+            Some(master) if shard.has_running_master => Fate::Restarted {
                 is_empty: master.is_empty(),
                 appends: self.imported.appends(shard.master),
             },
@@ -324,6 +326,7 @@ impl<'a> Chosen<'a> {
             start,
             is_loading: copy.is_loading,
             is_exposed: self.is_exposed(shard, copy),
+            was_master: copy.holder == Holder::FormerMaster,
             may_have_keys: !copy.is_empty(),
             count: self.imported.count(copy).filter(|_| keeps_all),
             position,

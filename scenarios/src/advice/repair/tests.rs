@@ -248,3 +248,134 @@ fn a_former_master_that_is_loading_is_killed_first_and_not_kept_stopped() {
         assert!(!way.contains("r1 stopped"), "{way}");
     }
 }
+
+/// m3 is down, and has no replica. Each of the two other masters has told its `aof_enabled`, if one is given.
+fn beside_lone_master(aof_enabled: [Option<u8>; 2]) -> RealCluster {
+    let text = without_r3(&[(3, ",fail")]).replace("connected 10923", "disconnected 10923");
+    let mut known = cluster(&text);
+    for (node, value) in (1..).zip(aof_enabled) {
+        if let Some(value) = value {
+            known = with_info(known, node, &format!("role:master aof_enabled:{value}"));
+        }
+    }
+    known
+}
+
+#[test]
+fn a_start_without_a_look_has_the_appendonly_that_runs_whatever_redis_conf_says() {
+    for file in ["", "appendonly no", "appendonly yes"] {
+        for (running, value) in [(0, "no"), (1, "yes")] {
+            let mut known = beside_lone_master([Some(running); 2]);
+            if !file.is_empty() {
+                let text = format!("cluster-enabled yes\n{file}\n");
+                known = known.with_config(&text, "redis.conf").unwrap();
+            }
+            let (way, script) = (way(&known), script(&known));
+            says(
+                &way,
+                &format!("Start the master m3 with appendonly {value}"),
+            );
+            says(&script, &format!("--until \"loaded_with {value}\""));
+            let minds_next_start =
+                way.contains("has appendonly yes") || script.contains("CONFIG SET appendonly yes");
+            assert_eq!(minds_next_start, !file.ends_with(value), "{file}: {way}");
+        }
+    }
+}
+
+#[test]
+fn a_start_is_compared_with_a_running_node_if_none_has_told_its_appendonly() {
+    let known = beside_lone_master([None; 2]);
+    says(
+        &way(&known),
+        "once redis.conf has the appendonly that the nodes last ran with",
+    );
+    says(&script(&known), "--until \"loaded_like 10.0.0.1:6379\"");
+}
+
+#[test]
+fn a_start_waits_for_a_look_if_the_nodes_differ_in_appendonly() {
+    let way = way(&beside_lone_master([Some(0), Some(1)]));
+    says(&way, "Look at the files of m3");
+    assert!(!way.contains("Start "), "{way}");
+}
+
+#[test]
+fn a_start_gets_the_running_maxmemory_only_if_that_of_redis_conf_is_lower() {
+    for (declared, is_asked) in [("1gb", true), ("3gb", false), ("0", false)] {
+        let file = format!("cluster-enabled yes\nmaxmemory {declared}\n");
+        let known = beside_lone_master([Some(0); 2]).with_config(&file, "redis.conf");
+        let known = known
+            .unwrap()
+            .with_config("1) \"maxmemory\"\n2) \"2147483648\"\n", "running.txt");
+        let way = way(&known.unwrap());
+        let before_start = way.split_once("Start the master m3").unwrap().0;
+        let words = "Put maxmemory 2147483648 into the redis.conf of m3";
+        assert_eq!(before_start.contains(words), is_asked, "{way}");
+    }
+}
+
+#[test]
+fn keys_are_not_called_lost_while_an_empty_node_may_have_ignored_its_snapshot() {
+    for (aof_enabled, may_have_keys) in [(1, true), (0, false)] {
+        let empty = format!(
+            "loading:0 role:slave aof_enabled:{aof_enabled} master_link_status:down \
+             master_link_down_since_seconds:-1 db0:keys=0"
+        );
+        let known = with_info(cluster(&list(&[(3, ",fail")])), 6, &empty);
+        let known = told(known, &[], &["m3"]);
+        let outage = known.diagnose(&[]).unwrap().diagnosis.outage.unwrap();
+        let mut cautions = outage.cautions.iter();
+        let is_called_lost = cautions.any(|caution| caution.in_drill().contains("only a backup"));
+        assert_eq!(is_called_lost, !may_have_keys, "{:?}", outage.cautions);
+        let is_saved = script(&known).contains("Copy the files of 10.0.0.6");
+        assert_eq!(is_saved, may_have_keys);
+    }
+}
+
+#[test]
+fn a_repair_ends_with_the_command_that_lifts_an_earlier_bar() {
+    const LIFT: &str = "-h 10.0.0.6 -p 6379 CONFIG SET cluster-replica-no-failover no";
+    for (flag, is_barred) in [(",nofailover", true), ("", false)] {
+        let text = list(&[(2, ",fail"), (3, ",fail"), (6, flag)]);
+        let known = told(cluster(&text), &[], &["m2", "m3"]);
+        let way = way(&known);
+        let after_script = way.split_once("Run the script").unwrap().1;
+        assert_eq!(after_script.contains(LIFT), is_barred, "{way}");
+        assert_eq!(script(&known).contains(LIFT), is_barred);
+    }
+}
+
+/// m1 runs and serves. It has replaced the stopped node r1.
+fn after_failover() -> RealCluster {
+    let successor = "server_time_usec:1000000000 uptime_in_seconds:900 loading:0 role:master \
+                     aof_enabled:0 db0:keys=3";
+    with_info(cluster(&with_former_master(&list(&[]))), 1, successor)
+}
+
+#[test]
+fn the_copy_of_a_replaced_master_is_kept_only_on_request_and_once_its_shard_is_known() {
+    let look = "slot=0 snapshot-keys=500 snapshot-time=900";
+    let seen = with_looks(after_failover(), &[(4, look)]);
+    assert!(seen.examine("made", &[]).unwrap().repairs.is_empty());
+
+    let unseen = told(after_failover(), &[&id(4)], &[]);
+    says(&way(&unseen), "Look at the files of r1");
+    assert!(unseen.examine("made", &[]).unwrap().repairs.is_empty());
+
+    let steps = [
+        "Copy the files of 10.0.0.4",
+        "SHUTDOWN SAVE",
+        "Start 10.0.0.4",
+        "CLUSTER FAILOVER",
+        "compare_keys 500",
+        "Copy the files of 10.0.0.1",
+    ];
+    says_in_order(&script(&told(seen, &[&id(4)], &[])), &steps);
+}
+
+#[test]
+fn a_list_alone_stops_no_master_for_the_copy_of_one_that_it_has_replaced() {
+    let mut known = cluster(&with_former_master(&list(&[])));
+    says(&known.tell(&[id(4)], &[]).unwrap_err(), "Give it HOST:PORT");
+}

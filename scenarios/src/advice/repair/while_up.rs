@@ -20,9 +20,12 @@ pub(super) fn find(imported: &Imported<'_>, diagnosis: &Diagnosis) -> Option<(Di
     let mut warnings = diagnosis.warnings.iter();
     let found = warnings.find(|found| found.code == codes::OLDER_THAN_REPLICA)?;
     let inquiry = Inquiry::of(imported);
-    let further = inquiry
-        .shortcut()
-        .map_or_else(|| keep_masters(imported), |step| vec![step]);
+    let further = match inquiry.shortcut() {
+        // The operator has chosen already, and only the look shows the shard of that node.
+        Some(_) if !older_than_replica::has_restarted(imported) => Vec::new(),
+        Some(step) => vec![step],
+        None => keep_masters(imported),
+    };
     Some((
         found.clone(),
         Tried {

@@ -17,6 +17,9 @@ use crate::import::facts::copies::Count;
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
+/// A master that starts takes no write for so long, which gives its peers the time to tell it of a failover.
+const DEMOTION_S: u64 = 2;
+
 /// What happens to all shards whose copies can differ.
 #[derive(Clone, Debug)]
 pub(crate) struct Restores {
@@ -70,7 +73,7 @@ pub(crate) enum Fate {
         /// We have asked that node, or the operator says that the master has lost its files.
         by_lone_node: bool,
     },
-    /// It has started with its files. If it is not the heir, the layout has it as down.
+    /// It runs, and may lack writes of a stopped node. If it is not the heir, the layout has it as down.
     Restarted {
         is_empty: bool,
         appends: bool,
@@ -87,6 +90,8 @@ pub(crate) struct Heir {
     pub(crate) is_loading: bool,
     /// A start can cost it a file.
     pub(crate) is_exposed: bool,
+    /// It starts as a master, and hears only from its peers that it was replaced.
+    pub(crate) was_master: bool,
     pub(crate) may_have_keys: bool,
     /// As in the table of copies.
     pub(crate) count: Option<Count>,
@@ -158,6 +163,11 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
             [name],
             has_loaded_its_copy(layout, name, work).map(Act::Wait),
         );
+        if heir.was_master {
+            // Until then, it would pass for promoted.
+            let seconds = DEMOTION_S;
+            change.on(name, [Act::Sleep { seconds }]);
+        }
         change.tasks.extend(rejoin(layout, heir.node).tasks);
     }
     change.tasks.retain(|task| !task.acts.is_empty());

@@ -85,10 +85,25 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
     } else {
         ask_for_plan(RULE.remedy)
     };
-    save_outdated(imported).into_iter().chain([step]).collect()
+    [save_outdated(imported), vec![step]].concat()
 }
 
-fn save_outdated(imported: &Imported<'_>) -> Option<NextStep> {
+fn save_outdated(imported: &Imported<'_>) -> Vec<NextStep> {
     let names = imported.names(imported.outdated());
-    (!names.is_empty()).then(|| NextStep::new(save_files(Sentence::nodes(names))).command(COPY))
+    let node = match names[..] {
+        [] => return Vec::new(),
+        [one] => Sentence::node(one),
+        _ => "NODE".into(),
+    };
+    let keep = NextStep {
+        when: Some("the new master has lost keys in the failover".into()),
+        ..NextStep::new(sentence!(
+            "Start no node, and ask `redrill incident` again with --keep {}",
+            node
+        ))
+    };
+    vec![
+        NextStep::new(save_files(Sentence::nodes(names))).command(COPY),
+        keep,
+    ]
 }

@@ -4,7 +4,8 @@
 //! of the replica may have more. When that replica starts, it overwrites them with the data of the master.
 //!
 //! So let `redrill incident` compare the copies first. If the replica has all writes of the master and more, the
-//! [repair](repairs.md#a-master-that-has-restarted) stops the master, and promotes the replica.
+//! [repair](repairs.md#a-master-that-has-restarted) stops the master, and promotes the replica. `--keep` does the
+//! same for [a master that a failover has replaced](repairs.md#a-master-that-was-replaced).
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 
@@ -22,7 +23,9 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         let name = |node| Sentence::node(imported.any_name(node));
         let heir = shard.kept()?.copy?;
         let (master, replica) = (name(shard.master), name(heir.node));
-        let sentence = if shard.named.is_some() {
+        let sentence = if imported.is_kept_from_before_failover(heir.node) {
+            sentence!("You have chosen the copy of {}, from before the failover to {}. It replaces all writes since then", replica, master)
+        } else if shard.named.is_some() {
             sentence!("The master {} has restarted, and you have chosen the copy of its replica {}", master, replica)
         } else if shard.is_proved_to_contain_master(&heir) {
             sentence!("The master {} has restarted with older data than its replica {} has", master, replica)
@@ -50,11 +53,24 @@ pub(crate) fn at_risk<'a>(imported: &'a Imported<'_>) -> Vec<&'a str> {
     imported.names(nodes)
 }
 
+/// Otherwise the shards are at stake only because the operator wants a copy from before a failover.
+pub(crate) fn has_restarted(imported: &Imported<'_>) -> bool {
+    let mut shards = imported.restarted_shards().iter();
+    shards.any(|shard| {
+        let mut copies = shard.copies.iter();
+        copies.all(|copy| !imported.is_kept_from_before_failover(copy.node))
+    })
+}
+
 /// For a cluster that is not down.
 pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     let replicas = at_risk(imported);
     let title = match replicas[..] {
         [] => return None,
+        _ if !has_restarted(imported) => sentence!(
+            "The files of {} may have writes that were lost in a failover",
+            some_of(&replicas)
+        ),
         [one] => sentence!(
             "The stopped replica {} may have writes that its master has lost at a restart",
             Sentence::node(one)

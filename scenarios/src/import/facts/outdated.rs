@@ -22,6 +22,12 @@ impl Imported<'_> {
         })
     }
 
+    /// Whether `--keep` names it.
+    pub(crate) fn is_kept_from_before_failover(&self, node: usize) -> bool {
+        let named = &self.nodes[node];
+        self.known.told.keeps(named.node.id) && self.is_outdated(named)
+    }
+
     /// Whether it is too late to keep this node stopped.
     pub(crate) fn loads_its_files(&self, node: usize) -> bool {
         let named = self.nodes.get(node);

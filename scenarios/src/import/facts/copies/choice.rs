@@ -54,7 +54,7 @@ impl Shard {
             (at_risk, !is_ready, !copy.is_master(), !copy.runs())
         });
         match best {
-            _ if self.has_restarted => self.beside_running_master(best),
+            _ if self.has_running_master => self.beside_running_master(best),
             None if usable().next().is_some() => self.obstacle(),
             Some(_) | None => self.keep(best),
         }
@@ -76,7 +76,7 @@ impl Shard {
 
     pub(crate) fn replaces_running_master(&self) -> bool {
         let heir = self.kept().and_then(|kept| kept.copy);
-        self.has_restarted && heir.is_some_and(|copy| !copy.is_master())
+        self.has_running_master && heir.is_some_and(|copy| !copy.is_master())
     }
 
     pub(crate) fn is_proved_to_contain_master(&self, copy: &ShardCopy) -> bool {
@@ -102,7 +102,7 @@ impl Shard {
     pub(crate) fn keeping(&self, kept: Option<&ShardCopy>) -> Kept {
         let is_safe = |other: &ShardCopy| {
             // It can take writes until it is stopped, and may have a file that it has not loaded.
-            let is_replaced = self.has_restarted
+            let is_replaced = self.has_running_master
                 && other.is_master()
                 && kept.is_some_and(|kept| !kept.is_master());
             let is_contained = kept.is_some_and(|kept| contains(kept, other) == Contains::Proved);

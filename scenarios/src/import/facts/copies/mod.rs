@@ -32,8 +32,8 @@ pub(crate) struct Shard {
     pub(crate) copies: Vec<ShardCopy>,
     /// The node whose copy the operator wants to keep.
     pub(crate) named: Option<usize>,
-    /// Its master is not lost, but has started since a replica stopped.
-    pub(crate) has_restarted: bool,
+    /// Its master is not lost, but may lack writes of a stopped node: it has restarted, or has replaced that node.
+    pub(crate) has_running_master: bool,
     /// That master may take writes, so its copy can grow at any time.
     pub(crate) is_served: bool,
 }
@@ -179,7 +179,7 @@ impl Imported<'_> {
 
     pub(crate) fn lost_shards(&self) -> &[Shard] {
         let all = self.shards_at_stake();
-        &all[..all.partition_point(|shard| !shard.has_restarted)]
+        &all[..all.partition_point(|shard| !shard.has_running_master)]
     }
 
     /// Whether the node of a copy is stopped, and must be kept so. A master that cannot start as it was may still start empty.
@@ -285,7 +285,7 @@ impl Imported<'_> {
             master,
             named: nodes.find(|node| self.known.told.keeps(self.any_line(*node).id)),
             copies,
-            has_restarted: false,
+            has_running_master: false,
             is_served: false,
         }
     }

@@ -1,6 +1,9 @@
 //! The copies of a shard whose master runs, but has started since one of its replicas stopped.
 //!
 //! The master has only what its files had. The replica may have more, and its start would overwrite that.
+//!
+//! The same holds for a master that a failover has replaced, if the winner was far behind. After most failovers it was
+//! not, so such a shard is at stake only if the operator wants to keep the old copy.
 
 use super::last_contact::{has_started_since, started_ms};
 use super::seen::{self, continued, has_ignored_snapshot, latest_look, position};
@@ -31,9 +34,12 @@ impl Imported<'_> {
         }
         let (known, id) = (self.known, self.nodes[master].node.id);
         let answers = known.answers.get(&id)?;
+        let is_kept = |node: usize| known.told.keeps(self.nodes[node].node.id);
+        let is_chosen = self.state.replicas_of(master).any(is_kept);
         let replicas = self.state.replicas_of(master).filter(|replica| {
             let named = &self.nodes[*replica];
-            named.is_lost && !named.lacks_shard && has_started_since(answers, named.node.id, known)
+            let is_at_stake = is_chosen || has_started_since(answers, named.node.id, known);
+            named.is_lost && is_at_stake && (!named.lacks_shard || is_kept(*replica))
         });
         let mut copies: Vec<ShardCopy> = replicas
             .map(|replica| seen::copy(self, master, replica))
@@ -52,10 +58,13 @@ impl Imported<'_> {
             ..of_started_master(master, id, answers, has_taken_no_write(answers), known)
         };
         copies.insert(0, own);
+        let shard = self.shard(master, copies);
         Some(Shard {
-            has_restarted: true,
+            // We stop no master for a node whose shard is a guess. The choice then asks for the look that shows it.
+            named: shard.named.filter(|node| !self.nodes[*node].lacks_shard),
+            has_running_master: true,
             is_served: !matches!(self.state.writes(master), Ok(Err(_))),
-            ..self.shard(master, copies)
+            ..shard
         })
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use redrill_node::NodeId;
 use redrill_sim::words::list;
 
-use super::{Shard, ShardCopy};
+use super::{Shard, ShardCopy, seen};
 use crate::import::facts::imported::Imported;
 use crate::import::facts::names::real_names;
 use crate::import::facts::real_cluster::RealCluster;
@@ -22,7 +22,7 @@ impl Told {
         self.kept.is_empty() && self.gone.is_empty()
     }
 
-    pub(super) fn keeps(&self, node: NodeId) -> bool {
+    pub(crate) fn keeps(&self, node: NodeId) -> bool {
         self.kept.contains(&node)
     }
 
@@ -60,7 +60,7 @@ impl RealCluster {
         }
         let mut decided = BTreeSet::new();
         for name in keep {
-            let (master, copy) = find(&imported, shards, "--keep", name)?;
+            let (master, copy) = to_keep(&imported, name)?;
             let id = imported.any_line(copy.node).id;
             if told.is_gone(id) || !copy.can_serve() {
                 return Err(format!("--keep {name}: that node cannot start"));
@@ -72,6 +72,32 @@ impl RealCluster {
         self.told = told;
         Ok(())
     }
+}
+
+/// The master of its shard, and its copy. That may also be one which has missed the failover to a running master.
+fn to_keep(imported: &Imported<'_>, name: &str) -> Result<(usize, ShardCopy), String> {
+    let mut outdated = imported.outdated_elsewhere();
+    let node = outdated.find(|node| is_called(imported, *node, name));
+    let successor = node.and_then(|node| {
+        let mut owners = imported.state.owners();
+        owners.find(|master| imported.state.replicas_of(*master).any(|own| own == node))
+    });
+    let Some((node, master)) = node.zip(successor) else {
+        let (master, copy) = find(imported, imported.shards_at_stake(), "--keep", name)?;
+        return Ok((master, copy.clone()));
+    };
+    let (known, named) = (imported.known, &imported.nodes[node]);
+    if !known.answers.contains_key(&imported.nodes[master].node.id) {
+        return Err(format!(
+            "--keep {name}: that stops the master which has replaced it, so redrill must ask the nodes. Give it HOST:PORT"
+        ));
+    }
+    if named.lacks_shard && seen::latest_look(known, named.node.id).is_some() {
+        return Err(format!(
+            "--keep {name}: its nodes.conf has no slot, so its shard is unknown"
+        ));
+    }
+    Ok((master, seen::copy(imported, master, node)))
 }
 
 fn is_called(imported: &Imported<'_>, node: usize, name: &str) -> bool {
@@ -103,7 +129,7 @@ fn find<'a>(
     found.ok_or_else(
         || match &all().map(|(_, copy)| shown(copy)).collect::<Vec<_>>()[..] {
             [] => format!(
-                "{option} {name}: no master is down or has restarted, so there is no copy to choose"
+                "{option} {name}: no master is down or has restarted, and no failover has replaced that node, so there is no copy to choose"
             ),
             known => format!(
                 "{option} {name}: the nodes with a copy to choose are {}",
