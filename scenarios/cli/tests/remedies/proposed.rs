@@ -519,10 +519,17 @@ fn the_files_of_a_dead_master_are_saved_and_its_frozen_replica_is_barred_before_
         ),
     ] {
         let bar = format!("redis-cli -h {contact} {name} SET cluster-replica-no-failover yes &");
+        let lift = bar.replace("yes &", "no");
         let way = way_with_frozen_replica(config, None);
         assert_in_order(
             &way,
-            &["Copy the files of m3", "Bar r3 from", &bar, "kill -CONT"],
+            &[
+                "Copy the files of m3",
+                "Bar r3 from",
+                &bar,
+                "kill -CONT",
+                &lift,
+            ],
         );
         assert!(!way.contains("Without CONFIG"), "{way}");
         assert_eq!(way.contains("export"), config.is_some(), "{way}");
@@ -732,7 +739,7 @@ fn the_only_copies_of_two_shards_are_saved_before_either_starts() {
 }
 
 #[test]
-fn only_a_redis_conf_shows_that_the_next_start_loads_the_append_only_file_too() {
+fn the_start_from_an_append_only_file_puts_appendonly_into_redis_conf() {
     let list = masters("master,fail");
     for config in [None, Some("cluster-enabled yes\nappendonly yes")] {
         let mut nodes = Nodes {
@@ -747,11 +754,7 @@ fn only_a_redis_conf_shows_that_the_next_start_loads_the_append_only_file_too() 
             id(3)
         );
         let advice = nodes.advice(&list);
-        assert_eq!(
-            advice.contains("Make sure that the redis.conf"),
-            config.is_none(),
-            "{advice}"
-        );
+        assert_in_order(&advice, &["with appendonly yes in redis.conf", "script"]);
     }
 }
 

@@ -324,6 +324,15 @@ fn fail_over(node: &str, master: &str) -> Vec<Step> {
 }
 
 impl Work {
+    /// The file that a start must load.
+    pub(crate) const fn file(&self) -> Option<DataFile> {
+        if let Self::StartFrom(file) = self {
+            Some(*file)
+        } else {
+            None
+        }
+    }
+
     /// If no condition follows, only the person can say that the work is done.
     fn step(&self, node: &str) -> Step {
         let step = Step::new(node, Action::ByHand(self.clone()));

@@ -44,8 +44,8 @@ pub(crate) enum Kind {
     },
     /// For a replica that may not stand for election. Nothing shows whether an earlier step or its owner has barred it.
     LiftBar,
-    /// For a node that runs with this value, if we cannot give it that of its next start.
-    MatchAppendonly(bool),
+    /// For a node that has loaded its snapshot, if we cannot give it the `appendonly` of its next start.
+    MatchAppendonly,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -162,7 +162,7 @@ impl Chore {
             Kind::SaveFiles => save_files(names),
             Kind::Start(None) => sentence!("Start {} with {its} files", who),
             Kind::Start(Some(DataFile::AppendOnly)) => sentence!(
-                "Start {} with appendonly yes, to load {its} append-only file",
+                "Start {} with appendonly yes in redis.conf, to load {its} append-only file",
                 who
             ),
             Kind::Start(Some(DataFile::Snapshot)) => {
@@ -197,12 +197,8 @@ impl Chore {
                 "If you or a stopped script have barred {} from elections for this repair, end that",
                 names
             ),
-            Kind::MatchAppendonly(false) => sentence!(
+            Kind::MatchAppendonly => sentence!(
                 "If the next start of {} has appendonly yes, turn that on now. Otherwise that start ignores the snapshot",
-                names
-            ),
-            Kind::MatchAppendonly(true) => sentence!(
-                "Make sure that the redis.conf of {} has appendonly yes. Otherwise a restart ignores the append-only file",
                 names
             ),
         }

@@ -10,6 +10,7 @@ use crate::advice::change::Work;
 use crate::advice::rules::restore::{Appendonly, Fate, Heir, Outdated, Restore, Restores};
 use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
+use crate::import::facts::copies::data_file::DataFile;
 use crate::import::facts::copies::{Holder, Place, Shard, ShardCopy};
 use crate::import::facts::disagreements::Mistake;
 use crate::import::facts::imported::Imported;
@@ -344,14 +345,14 @@ pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Ap
         let is_off = answers.setting_in_info("appendonly") == Some("no");
         return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
     }
-    if copy.place == Place::Files && imported.is_displaced(copy.node) {
+    let is_sought = copy.place == Place::Files && imported.is_displaced(copy.node);
+    if is_sought || imported.file_to_load(copy)? != DataFile::Snapshot {
         return None;
     }
-    let usual = declared.or_else(|| known.running("appendonly").value());
-    match (imported.file_to_load(copy)?.appendonly()?, declared) {
-        (true, Some("yes")) | (false, Some("no")) => None,
-        (false, _) if usual == Some("yes") => Some(Appendonly::MustBeOn),
-        // What the nodes run with may have been set only with `CONFIG SET`.
-        (value, _) => Some(Appendonly::Check(value)),
+    match (declared, known.running("appendonly").value()) {
+        (Some("no"), _) => None,
+        (Some(_), _) | (None, Some("yes")) => Some(Appendonly::MustBeOn),
+        // It may have been turned off only with `CONFIG SET`.
+        (None, _) => Some(Appendonly::MayBeOn),
     }
 }

@@ -51,11 +51,11 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     let exposed = stopped_heirs.filter(|(shard, heir)| chosen.is_exposed(shard, heir));
     let names = imported.names(exposed.map(|(_, heir)| heir.node));
     chores.extend(Chore::of(Kind::SaveFiles, names));
+    let file_of = |copy| imported.file_to_load(copy);
     let mut in_turn: Vec<_> = chosen.heirs().collect();
     sort_by_key(&mut in_turn, |copy| {
-        Appendonly::turn(chosen::appendonly(imported, copy))
+        Appendonly::turn(chosen::appendonly(imported, copy), file_of(copy))
     });
-    let file_of = |copy| imported.file_to_load(copy);
     let files: IndexSet<_> = in_turn.into_iter().map(file_of).collect();
     for file in files {
         let heirs = chosen.heirs().filter(|copy| file_of(copy) == file);
@@ -64,16 +64,10 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
             imported.names(heirs.map(|copy| copy.node)),
         ));
     }
-    for kind in [false, true].map(Kind::MatchAppendonly) {
-        let heirs = chosen.heirs().filter(|copy| {
-            chosen::appendonly(imported, copy)
-                .map(Appendonly::by_hand)
-                .as_ref()
-                == Some(&kind)
-        });
-        let names = imported.names(heirs.map(|copy| copy.node));
-        chores.extend(Chore::of(kind, names));
-    }
+    let heirs = chosen.heirs();
+    let unsettled = heirs.filter(|copy| chosen::appendonly(imported, copy).is_some());
+    let names = imported.names(unsettled.map(|copy| copy.node));
+    chores.extend(Chore::of(Kind::MatchAppendonly, names));
     let steps = chores.iter().map(|chore| chore.step(imported));
     Some(steps.chain([NextStep::new(ASK_AGAIN)]).collect())
 }

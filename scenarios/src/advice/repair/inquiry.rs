@@ -253,7 +253,8 @@ fn start_of_forgotten(imported: &Imported<'_>, kept: &Kept) -> Option<Vec<NextSt
         Chore::of(Kind::SaveFiles, imported.names(stopped)),
         Chore::of(Kind::SaveMemory, imported.names(running)),
         Chore::of(Kind::Start(imported.file_to_load(copy)), [&named.name]),
-        chosen::appendonly(imported, copy).and_then(|own| Chore::of(own.by_hand(), [&named.name])),
+        chosen::appendonly(imported, copy)
+            .and_then(|_| Chore::of(Kind::MatchAppendonly, [&named.name])),
     ];
     let mut steps: Vec<NextStep> = chores
         .iter()

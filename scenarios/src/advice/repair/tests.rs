@@ -43,11 +43,18 @@ fn way(known: &RealCluster) -> String {
     lines(examined.way(&Scripts::default()).unwrap())
 }
 
-/// The steps of the first script.
+/// The steps of the result, and those of its first script.
+fn way_and_script(known: &RealCluster) -> (String, String) {
+    let examined = known.examine("made", &[]).unwrap();
+    let way = lines(examined.way(&Scripts::default()).unwrap());
+    let scripts = examined.repair_scripts();
+    let script = scripts.first().unwrap_or_else(|| panic!("{way}"));
+    let steps = script.split_once("\nsteps() {").unwrap().1.to_owned();
+    (way, steps)
+}
+
 fn script(known: &RealCluster) -> String {
-    let scripts = known.examine("made", &[]).unwrap().repair_scripts();
-    let script = scripts.first().unwrap_or_else(|| panic!("{}", way(known)));
-    script.split_once("\nsteps() {").unwrap().1.to_owned()
+    way_and_script(known).1
 }
 
 #[track_caller]
@@ -96,7 +103,7 @@ fn one_step_asks_for_the_appendonly_setting_of_all_kept_nodes() {
     let known = with_looks(cluster(&text), &[(2, APPENDED), (3, APPENDED)]);
     says(
         &way(&told(known, &[], &["r2", "r3"])),
-        "the redis.conf of m2 and m3 has appendonly yes",
+        "m2 and m3 with appendonly yes in redis.conf",
     );
 }
 
@@ -263,34 +270,28 @@ fn beside_lone_master(aof_enabled: [Option<u8>; 2]) -> RealCluster {
 
 #[test]
 fn a_start_without_a_look_has_the_appendonly_that_runs_whatever_redis_conf_says() {
-    for file in ["", "appendonly no", "appendonly yes"] {
-        for (running, value) in [(0, "no"), (1, "yes")] {
-            let mut known = beside_lone_master([Some(running); 2]);
-            if !file.is_empty() {
-                let text = format!("cluster-enabled yes\n{file}\n");
-                known = known.with_config(&text, "redis.conf").unwrap();
-            }
-            let (way, script) = (way(&known), script(&known));
-            says(
-                &way,
-                &format!("Start the master m3 with appendonly {value}"),
-            );
-            says(&script, &format!("--until \"loaded_with {value}\""));
-            let minds_next_start =
-                way.contains("has appendonly yes") || script.contains("CONFIG SET appendonly yes");
-            assert_eq!(minds_next_start, !file.ends_with(value), "{file}: {way}");
-        }
+    for (running, declared) in [("yes", "no"), ("no", "yes")] {
+        let file = format!("cluster-enabled yes\nappendonly {declared}\n");
+        let known = beside_lone_master([Some(u8::from(running == "yes")); 2]);
+        let (way, script) = way_and_script(&known.with_config(&file, "redis.conf").unwrap());
+        says(
+            &way,
+            &format!("Start the master m3 with appendonly {running}"),
+        );
+        says(&script, &format!("--until \"loaded_with {running}\""));
+        let turns_it_on = script.contains("CONFIG SET appendonly yes");
+        assert_eq!(turns_it_on, declared == "yes", "{script}");
     }
 }
 
 #[test]
 fn a_start_is_compared_with_a_running_node_if_none_has_told_its_appendonly() {
-    let known = beside_lone_master([None; 2]);
+    let (way, script) = way_and_script(&beside_lone_master([None; 2]));
     says(
-        &way(&known),
+        &way,
         "once redis.conf has the appendonly that the nodes last ran with",
     );
-    says(&script(&known), "--until \"loaded_like 10.0.0.1:6379\"");
+    says(&script, "--until \"loaded_like 10.0.0.1:6379\"");
 }
 
 #[test]
@@ -339,10 +340,10 @@ fn a_repair_ends_with_the_command_that_lifts_an_earlier_bar() {
     for (flag, is_barred) in [(",nofailover", true), ("", false)] {
         let text = list(&[(2, ",fail"), (3, ",fail"), (6, flag)]);
         let known = told(cluster(&text), &[], &["m2", "m3"]);
-        let way = way(&known);
+        let (way, script) = way_and_script(&known);
         let after_script = way.split_once("Run the script").unwrap().1;
         assert_eq!(after_script.contains(LIFT), is_barred, "{way}");
-        assert_eq!(script(&known).contains(LIFT), is_barred);
+        assert_eq!(script.contains(LIFT), is_barred);
     }
 }
 

@@ -14,6 +14,7 @@ use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::step::{Action, Fact, Step};
 use crate::advice::change::{Act, Change, Work};
 use crate::import::facts::copies::Count;
+use crate::import::facts::copies::data_file::DataFile;
 use crate::import::read::look::Position;
 use crate::layout::Layout;
 
@@ -101,28 +102,22 @@ pub(crate) struct Heir {
     pub(crate) appendonly: Option<Appendonly>,
 }
 
-/// How `appendonly` of an heir can differ from that of its next start.
+/// For an heir that runs with `appendonly no`. With `yes`, its next start would ignore its snapshot, and be empty.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Appendonly {
-    /// Its next start would ignore its snapshot, and be empty.
     MustBeOn,
-    /// It runs with this value, and only the operator knows or can change the other.
-    Check(bool),
+    /// Only the operator knows the value of that start.
+    MayBeOn,
 }
 
 impl Appendonly {
     /// An ordinary start can bring up all nodes of a host. So those come first that would then load the wrong file.
-    pub(crate) const fn turn(own: Option<Self>) -> u8 {
-        match own {
-            Some(Self::MustBeOn | Self::Check(false)) => 0,
-            Some(Self::Check(true)) => 1,
-            None => 2,
+    pub(crate) const fn turn(own: Option<Self>, file: Option<DataFile>) -> u8 {
+        match (own, file) {
+            (Some(_), _) => 0,
+            (None, Some(DataFile::AppendOnly | DataFile::LastWritten)) => 1,
+            (None, Some(DataFile::Snapshot) | None) => 2,
         }
-    }
-
-    /// The work if no script does it.
-    pub(crate) const fn by_hand(self) -> Kind {
-        Kind::MatchAppendonly(matches!(self, Self::Check(true)))
     }
 }
 
@@ -143,7 +138,9 @@ fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work
 pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     let (moved, mut down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
-    sort_by_key(&mut down, |(_, heir, _)| Appendonly::turn(heir.appendonly));
+    sort_by_key(&mut down, |(_, heir, work)| {
+        Appendonly::turn(heir.appendonly, work.file())
+    });
     let mut change = Change::default();
     change.on_each(rivals(layout, restores), [bar("yes")]);
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {
@@ -187,10 +184,7 @@ pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
 
 /// `None` if it has no file with a key, or if no other node runs.
 fn has_loaded_its_copy(layout: &Layout, heir: &str, start: &Work) -> Option<Fact> {
-    let Work::StartFrom(file) = start else {
-        return None;
-    };
-    let Some(appendonly) = file.appendonly() else {
+    let Some(appendonly) = start.file()?.appendonly() else {
         let other = witness(layout).filter(|witness| *witness != heir)?;
         return Some(Fact::LoadedLike(other.to_owned()));
     };
@@ -353,7 +347,7 @@ fn restore_appendonly(layout: &Layout, heir: &Heir, change: &mut Change) {
             let (setting, kept) = (Setting::new("appendonly", "yes"), Kept::No);
             change.on(name, [Act::Set { setting, kept }]);
         }
-        Some(appendonly) => Chore::add(&mut change.afterwards, appendonly.by_hand(), name),
+        Some(_) => Chore::add(&mut change.afterwards, Kind::MatchAppendonly, name),
     }
 }
 
@@ -394,9 +388,7 @@ fn keep_maxmemory(layout: &Layout, restores: &[Restore], change: &mut Change) {
         };
         let is_lower = next != 0 && (running == 0 || next < running);
         let heirs = started(restores).filter(|(_, heir, work)| {
-            matches!(work, Work::StartFrom(_))
-                && !heir.is_loading
-                && difference.nodes.contains(&heir.node)
+            work.file().is_some() && !heir.is_loading && difference.nodes.contains(&heir.node)
         });
         let names: Vec<&str> = heirs.map(|(_, heir, _)| layout.name(heir.node)).collect();
         if is_lower && let Some(first) = names.first().copied() {

@@ -43,7 +43,7 @@ impl Shell<'_> {
             Kind::SaveFiles => vec![COPY.to_owned()],
             Kind::SetBack { setting, .. } => set(&setting.line()),
             Kind::LiftBar => set(&format!("{NO_FAILOVER} no")),
-            Kind::MatchAppendonly(false) if self.operations.has_config() => set("appendonly yes"),
+            Kind::MatchAppendonly if self.operations.has_config() => set("appendonly yes"),
             Kind::Hold
             | Kind::Kill
             | Kind::StopStranger
@@ -52,7 +52,7 @@ impl Shell<'_> {
             | Kind::KeepMaxmemory(_)
             | Kind::Release
             | Kind::NeverStart
-            | Kind::MatchAppendonly(_) => Vec::new(),
+            | Kind::MatchAppendonly => Vec::new(),
         })
     }
 
