@@ -123,12 +123,14 @@ fn sends_to_nodes(diagnosis: &Diagnosis) -> bool {
 }
 
 impl Answer {
-    /// `gone` are nodes for `--gone`. The operator leaves out those that redrill refuses, because their shard is up again.
-    pub(crate) fn to(collected: &Collected, gone: &[String]) -> Self {
+    /// `keep` and `gone` are for these options. The operator leaves out the nodes that redrill refuses, because their
+    /// shard is up again.
+    pub(crate) fn to(collected: &Collected, keep: Option<String>, gone: &[String]) -> Self {
         let known = collected.known.clone().map(|mut known| {
             let is_taken = |id: &&String| known.clone().tell(&[], slice::from_ref(id)).is_ok();
             let gone: Vec<String> = gone.iter().filter(is_taken).cloned().collect();
-            known.tell(&[], &gone).unwrap();
+            let keep = keep.filter(|id| known.clone().tell(slice::from_ref(id), &[]).is_ok());
+            known.tell(keep.as_slice(), &gone).unwrap();
             known
         });
         match known.and_then(|known| known.examine("broken", &[])) {

@@ -43,6 +43,8 @@ pub(crate) struct Circumstances {
     /// Whether the nodes are just below their `maxmemory`.
     #[serde(default)]
     pub(crate) is_memory_full: bool,
+    /// A stopped node whose copy the operator wants, although its shard has a master again.
+    pub(crate) keeps: Option<usize>,
 }
 
 impl Case {

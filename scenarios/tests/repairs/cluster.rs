@@ -49,6 +49,18 @@ pub(crate) struct Cluster<'a> {
     last_addresses: BTreeMap<usize, SocketAddr>,
     /// The stopped nodes whose automatic start is off.
     held: BTreeSet<usize>,
+    /// Of the nodes whose `redis.conf` the operator has edited.
+    declared_appendonly: BTreeMap<usize, bool>,
+}
+
+/// The value in `[next-start]`, which we draw for all nodes alike. `None` if they run with that of their files.
+pub(crate) fn appendonly_of_next_start(scenario: &Scenario) -> Option<bool> {
+    scenario.steps.iter().find_map(|step| match &step.action {
+        StepAction::EditConfig {
+            directive, value, ..
+        } if directive == "appendonly" => Some(value == "yes"),
+        _ => None,
+    })
 }
 
 /// Runs the scenario as long as `operate` takes. `None` if the cluster does not form.
@@ -78,6 +90,7 @@ pub(crate) fn steer<T>(
                 last_states: BTreeMap::new(),
                 last_addresses: BTreeMap::new(),
                 held: BTreeSet::new(),
+                declared_appendonly: BTreeMap::new(),
             };
             result = operate.take().map(|operate| operate(&mut cluster));
             cluster.controls.abort()
@@ -171,25 +184,38 @@ impl Cluster<'_> {
         self.held.contains(&node)
     }
 
+    /// Whether its `redis.conf` has `appendonly yes`.
+    pub(crate) fn declares_appendonly(&self, node: usize) -> bool {
+        let declared = self.declared_appendonly.get(&node).copied();
+        declared
+            .or_else(|| appendonly_of_next_start(&self.scenario))
+            .unwrap_or(self.scenario.config_of(node).appendonly)
+    }
+
+    /// Edits its `redis.conf`.
+    pub(crate) fn declare_appendonly(&mut self, node: usize, appendonly: bool) {
+        if appendonly != self.declares_appendonly(node) {
+            self.act(StepAction::EditConfig {
+                directive: "appendonly".to_owned(),
+                value: if appendonly { "yes" } else { "no" }.to_owned(),
+                on: self.selector(node),
+            });
+            self.declared_appendonly.insert(node, appendonly);
+        }
+    }
+
+    /// `None` if it does not answer.
+    pub(crate) fn appends(&mut self, node: usize) -> Option<bool> {
+        let info = self.ask(node, "INFO persistence").ok()?;
+        Some(info.contains("aof_enabled:1"))
+    }
+
     /// A value of `appendonly` is for this start only, as on a command line.
-    pub(crate) fn start_with(&mut self, node: usize, appendonly: Option<&str>) {
-        let usual = if self.scenario.config_of(node).appendonly {
-            "yes"
-        } else {
-            "no"
-        };
-        let Some(value) = appendonly.filter(|value| *value != usual) else {
-            return self.start(node);
-        };
-        let on = self.selector(node);
-        let edit = |value: &str| StepAction::EditConfig {
-            directive: "appendonly".to_owned(),
-            value: value.to_owned(),
-            on: on.clone(),
-        };
-        self.act(edit(value));
+    pub(crate) fn start_with(&mut self, node: usize, appendonly: Option<bool>) {
+        let usual = self.declares_appendonly(node);
+        self.declare_appendonly(node, appendonly.unwrap_or(usual));
         self.start(node);
-        self.act(edit(usual));
+        self.declare_appendonly(node, usual);
     }
 
     /// As an operator does, so that it saves its data.

@@ -10,7 +10,7 @@ use redrill_node::NodeId;
 
 use crate::broken::Past;
 use crate::case::Case;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, appendonly_of_next_start};
 use crate::keys::{self, Keys};
 use crate::writes::Writes;
 
@@ -22,12 +22,33 @@ pub(crate) struct Files {
     pub(crate) keys: Keys,
     /// Its `nodes.conf`.
     pub(crate) state_file: String,
-    /// The fields of its line.
-    fields: String,
+    /// The fields of its line that are about the node, and those that are about its data.
+    of_node: String,
+    of_data: String,
 }
 
 /// Of all nodes that run or can start. A running node is not restarted: its append-only file has what its memory has.
 pub(crate) fn read(case: &Case, past: &Past) -> BTreeMap<usize, Files> {
+    if appendonly_of_next_start(&case.scenario).is_none() {
+        return loaded_with(None, case, past);
+    }
+    // Only here can a node have two kinds of file with different keys.
+    let mut all = loaded_with(Some(true), case, past);
+    for (node, snapshot) in loaded_with(Some(false), case, past) {
+        match all.get_mut(&node) {
+            Some(files) if files.of_data == snapshot.of_data => {}
+            Some(files) => {
+                files.keys.extend(snapshot.keys);
+                files.of_data = format!("{} {}", files.of_data, snapshot.of_data);
+            }
+            None => drop(all.insert(node, snapshot)),
+        }
+    }
+    all
+}
+
+/// `None` is the value in their `redis.conf`.
+fn loaded_with(appendonly: Option<bool>, case: &Case, past: &Past) -> BTreeMap<usize, Files> {
     past.repeat(case, |cluster| {
         cluster.act(StepAction::Block {
             from: Selector::All,
@@ -38,12 +59,13 @@ pub(crate) fn read(case: &Case, past: &Past) -> BTreeMap<usize, Files> {
             |node: &usize| cluster.address(*node).is_none() && case.at.can_start[*node];
         let stopped: Vec<usize> = cluster.nodes().filter(is_stopped).collect();
         for node in &stopped {
-            cluster.start(*node);
+            cluster.start_with(*node, appendonly);
         }
         cluster.sleep(2000);
         let each = cluster.nodes().filter_map(|node| {
             let files = of_node(cluster, node, &past.writes)?;
-            let may_have_more = stopped.contains(&node) && files.keys.is_empty();
+            let may_have_more =
+                appendonly.is_none() && stopped.contains(&node) && files.keys.is_empty();
             let other = may_have_more.then(|| beside_empty_file(cluster, node, &past.writes));
             Some((node, other.flatten().unwrap_or(files)))
         });
@@ -57,7 +79,7 @@ fn beside_empty_file(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) ->
         return None;
     }
     cluster.end(node, CrashKind::Kill);
-    cluster.start_with(node, Some("no"));
+    cluster.start_with(node, Some(false));
     cluster.sleep(2000);
     of_node(cluster, node, writes)
 }
@@ -72,7 +94,7 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
     let unix_us: u64 = field("server_time_usec")?.parse().ok()?;
     let start_us = unix_us - cluster.now_us();
     let time_s = (start_us + writes.latest_us(&keys).unwrap_or(0)) / 1_000_000;
-    let fields = if keys.is_empty() {
+    let of_data = if keys.is_empty() {
         String::new()
     } else if field("aof_enabled") == Some("1") {
         let (began_s, bytes) = (start_us / 1_000_000, keys.len() * WRITE_BYTES);
@@ -99,11 +121,8 @@ fn of_node(cluster: &mut Cluster<'_>, node: usize, writes: &Writes) -> Option<Fi
         id: own.id,
         keys,
         state_file: list + "vars currentEpoch 1000 lastVoteEpoch 0\n",
-        fields: format!(
-            "at={} {} {fields}",
-            unix_us / 1_000_000,
-            slot.unwrap_or_default()
-        ),
+        of_node: format!("at={} {}", unix_us / 1_000_000, slot.unwrap_or_default()),
+        of_data,
     })
 }
 
@@ -131,6 +150,9 @@ fn position<'a>(field: impl Fn(&str) -> Option<&'a str>) -> Option<String> {
 
 impl Files {
     pub(crate) fn line(&self) -> String {
-        format!("redrill-files {} {} end\n", self.id, self.fields)
+        format!(
+            "redrill-files {} {} {} end\n",
+            self.id, self.of_node, self.of_data
+        )
     }
 }

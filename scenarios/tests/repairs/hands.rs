@@ -1,7 +1,7 @@
 //! Does the work that a result or a script gives to the operator, and nothing else.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use redrill::sim::scenario::CrashKind;
 
@@ -53,6 +53,8 @@ pub(crate) struct Hands<'a> {
     shut_down: BTreeMap<usize, Keys>,
     /// The keys that are in a safe place.
     pub(crate) saved: Keys,
+    /// The nodes that redrill has asked to start.
+    pub(crate) started: BTreeSet<usize>,
     pub(crate) has_saved_memory: bool,
     pub(crate) has_saved_files: bool,
 }
@@ -65,6 +67,7 @@ impl<'a> Hands<'a> {
             files: OnceCell::new(),
             shut_down: BTreeMap::new(),
             saved: Keys::new(),
+            started: BTreeSet::new(),
             has_saved_memory: false,
             has_saved_files: false,
         }
@@ -103,6 +106,9 @@ impl<'a> Hands<'a> {
             let nodes: Vec<usize> = lists
                 .flat_map(|(names, _)| answer.named_in(names, cluster))
                 .collect();
+            if matches!(work, Work::Start) {
+                edit_before_start(cluster, &nodes, text);
+            }
             for node in nodes {
                 self.work_on(cluster, node, work, text);
             }
@@ -117,6 +123,7 @@ impl<'a> Hands<'a> {
         text: &str,
     ) {
         self.save_unlisted(cluster, answer, text);
+        edit_before_start(cluster, masters, text);
         for master in masters {
             self.work_on(cluster, *master, Work::Start, text);
         }
@@ -140,8 +147,8 @@ impl<'a> Hands<'a> {
                 self.saved.extend(keys);
             }
             Work::Start => {
-                let mut values = ["yes", "no"].into_iter();
-                let appendonly = values.find(|value| text.contains(&format!("appendonly {value}")));
+                let appendonly = text.contains("with appendonly no").then_some(false);
+                self.started.insert(node);
                 self.start_with_its_host(cluster, node, appendonly);
             }
             Work::ShutDown => {
@@ -154,7 +161,7 @@ impl<'a> Hands<'a> {
                 cluster.hold(node);
             }
             Work::TurnOnAppendonly => {
-                if cluster.scenario.config_of(node).appendonly {
+                if cluster.declares_appendonly(node) {
                     cluster.sleep(BOOT_MS);
                     let _ = cluster.ask(node, "CONFIG SET appendonly yes");
                 }
@@ -171,7 +178,7 @@ impl<'a> Hands<'a> {
         &self,
         cluster: &mut Cluster<'_>,
         node: usize,
-        appendonly: Option<&str>,
+        appendonly: Option<bool>,
     ) {
         let at = &self.case.at;
         if cluster.address(node).is_some() || !at.can_start[node] {
@@ -187,5 +194,21 @@ impl<'a> Hands<'a> {
         if !at.hosts.is_empty() || at.hesitates {
             cluster.sleep(BOOT_MS);
         }
+    }
+}
+
+/// Gives their `redis.conf` the `appendonly` that the step asks for. If no node runs, the operator remembers the value.
+fn edit_before_start(cluster: &mut Cluster<'_>, nodes: &[usize], text: &str) {
+    let appendonly = if text.contains("appendonly yes in redis.conf") {
+        true
+    } else if text.contains("appendonly that") {
+        let mut running = cluster.masters().into_iter().chain(cluster.members());
+        let asked = running.find_map(|node| cluster.appends(node));
+        asked.unwrap_or(cluster.scenario.config.appendonly)
+    } else {
+        return;
+    };
+    for node in nodes {
+        cluster.declare_appendonly(*node, appendonly);
     }
 }

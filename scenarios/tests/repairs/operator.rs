@@ -1,5 +1,6 @@
 //! Follows redrill: takes the steps of its answer, looks where it asks for that, and asks again.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use redrill::sim::scenario::CrashKind;
@@ -50,6 +51,7 @@ pub(crate) struct Deeds {
     /// Before the outage ends.
     pub(crate) has_saved_memory: bool,
     pub(crate) has_saved_files: bool,
+    pub(crate) started: BTreeSet<usize>,
     /// A promise that a script or its description has broken.
     pub(crate) breach: Option<&'static str>,
 }
@@ -100,6 +102,7 @@ impl<'a, 'c> Operator<'a, 'c> {
         }
         self.did.has_saved_memory = self.hands.has_saved_memory;
         self.did.has_saved_files = self.hands.has_saved_files;
+        self.did.started = self.hands.started.clone();
         Some(first)
     }
 
@@ -115,7 +118,12 @@ impl<'a, 'c> Operator<'a, 'c> {
     }
 
     fn read(&mut self, collected: &Collected) -> Answer {
-        let answer = Answer::to(collected, &self.gone);
+        let kept = self
+            .case
+            .at
+            .keeps
+            .and_then(|node| self.cluster.last_state(node));
+        let answer = Answer::to(collected, kept.map(|last| last.id.to_string()), &self.gone);
         let _ = writeln!(
             self.story,
             "\n---- at {} ms, --gone {:?}\n{}\n{}{:?}\n{:#?}\n{}",

@@ -138,7 +138,10 @@ fn follow(case: &Case, story: &mut String) -> Option<Followed> {
         let (did, writes) = (operator.did, &broken.past.writes);
         let outcome = Outcome::of(cluster, case, writes);
         let is_repaired = outcome.is_up && did.scripts > 0;
-        let after_restarts = is_repaired.then(|| Outcome::after_restarts(cluster, case, writes));
+        let after_restarts = is_repaired.then(|| {
+            simple::align_settings(cluster, &did.started);
+            Outcome::after_restarts(cluster, case, writes)
+        });
         Some(Followed {
             hides_damage: hides_damage(broken, &first),
             past: broken.past.clone(),
@@ -165,7 +168,10 @@ fn hides_damage(broken: &Broken, answer: &Answer) -> bool {
     if !answer.problems.is_empty() || !broken.collected.as_ref().is_some_and(has_sign) {
         return false;
     }
-    let healthy = broken.healthy.as_ref().map(|list| Answer::to(list, &[]));
+    let healthy = broken
+        .healthy
+        .as_ref()
+        .map(|list| Answer::to(list, None, &[]));
     let usual = healthy.map(|answer| answer.warnings).unwrap_or_default();
     answer
         .warnings

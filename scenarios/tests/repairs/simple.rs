@@ -1,24 +1,31 @@
 //! What an operator would try without redrill. The best of these is the measure for its repair.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use redrill::sim::scenario::CrashKind;
 
 use crate::case::Case;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, appendonly_of_next_start};
 use crate::keys::{self, Keys};
 use crate::writes::{Kept, Writes};
+
+/// Enough to write the first append-only file of the largest shard that we draw.
+const REWRITE_MS: u64 = 15_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Way {
     Wait,
     StartMastersFirst,
     StartReplicasFirst,
+    /// Masters first, with the `appendonly` that the cluster runs with, and that its `redis.conf` lacks.
+    StartAsTheyRan,
     /// The replica with this number, of each master that does not answer.
     Promote(usize),
     /// Stops each master that has restarted, and promotes a replica that has been stopped since.
     ReplaceRestarted,
+    /// The same for the successor of this node, which a failover has replaced.
+    GoBackTo(usize),
 }
 
 pub(crate) struct Outcome {
@@ -79,6 +86,21 @@ impl Outcome {
     }
 }
 
+/// Ends the difference between running nodes and their files. A repair answers only for the nodes that it has `started`.
+pub(crate) fn align_settings(cluster: &mut Cluster<'_>, started: &BTreeSet<usize>) {
+    let Some(declared) = appendonly_of_next_start(&cluster.scenario) else {
+        return;
+    };
+    let value = if declared { "no" } else { "yes" };
+    for node in cluster.members() {
+        if !started.contains(&node) {
+            let _ = cluster.ask(node, &format!("CONFIG SET appendonly {value}"));
+            cluster.declare_appendonly(node, !declared);
+        }
+    }
+    cluster.sleep(REWRITE_MS);
+}
+
 /// As in any rolling restart. A replica that is still copying would take over without the keys.
 fn wait_for_replicas(cluster: &mut Cluster<'_>, master: usize, patience_ms: u64) {
     let Some(id) = cluster.state_of(master).map(|state| state.id) else {
@@ -102,9 +124,10 @@ fn start(cluster: &mut Cluster<'_>, case: &Case, nodes: Vec<usize>) {
 /// The ways besides waiting that make sense for this cluster.
 pub(crate) fn ways(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Way> {
     let is_startable = |node: usize| cluster.address(node).is_none() && case.at.can_start[node];
-    let starts = [Way::StartMastersFirst, Way::StartReplicasFirst];
-    let starts = starts
+    let as_they_ran = appendonly_of_next_start(&case.scenario).map(|_| Way::StartAsTheyRan);
+    let starts = [Way::StartMastersFirst, Way::StartReplicasFirst]
         .into_iter()
+        .chain(as_they_ran)
         .filter(|_| cluster.nodes().any(is_startable));
     let starts: Vec<Way> = starts.collect();
     let most = replicas_of_silent_masters(cluster, case)
@@ -118,6 +141,7 @@ pub(crate) fn ways(cluster: &mut Cluster<'_>, case: &Case) -> Vec<Way> {
         .into_iter()
         .chain(promotions)
         .chain(replacement)
+        .chain(case.at.keeps.map(Way::GoBackTo))
         .collect()
 }
 
@@ -158,8 +182,15 @@ impl Way {
             Self::Wait => return,
             Self::Promote(number) => return promote(cluster, case, number),
             Self::ReplaceRestarted => return replace_restarted(cluster, case),
+            Self::GoBackTo(node) => return go_back_to(cluster, case, node),
             Self::StartMastersFirst => (masters, replicas),
             Self::StartReplicasFirst => (replicas, masters),
+            Self::StartAsTheyRan => {
+                for node in cluster.nodes() {
+                    cluster.declare_appendonly(node, case.scenario.config.appendonly);
+                }
+                (masters, replicas)
+            }
         };
         start(cluster, case, first);
         cluster.sleep(3 * cluster.timeout_ms());
@@ -181,6 +212,15 @@ fn replace_restarted(cluster: &mut Cluster<'_>, case: &Case) {
         cluster.end(*master, CrashKind::Kill);
     }
     take_over(cluster, case, heirs.into_values().collect());
+}
+
+fn go_back_to(cluster: &mut Cluster<'_>, case: &Case, old_master: usize) {
+    let slot = cluster.scenario.cluster.nodes[old_master].slots[0].first;
+    cluster.end(keys::owner(cluster, slot).unwrap(), CrashKind::Kill);
+    cluster.start(old_master);
+    // It must first hear that it is a replica.
+    cluster.sleep(2000);
+    take_over(cluster, case, vec![old_master]);
 }
 
 fn take_over(cluster: &mut Cluster<'_>, case: &Case, heirs: Vec<usize>) {

@@ -146,6 +146,7 @@ impl State {
             hesitates: false,
             hosts: Vec::new(),
             is_memory_full: false,
+            keeps: None,
             patience_ms: if is_slow { 40_000 } else { 15_000 },
         };
         Case {

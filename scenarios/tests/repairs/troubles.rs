@@ -61,6 +61,10 @@ impl Case {
                 }
             }
         }
+        if dice.one_in(2) {
+            let next_start = outdated_file(&drill, timeout_ms, &mut dice);
+            drill.insert("next-start".into(), next_start.into());
+        }
         let config = config_file(&drill);
         drill.insert("step".into(), steps.into());
         drill.insert("duration".into(), DURATION.into());
@@ -82,6 +86,7 @@ impl Case {
             patience_ms: 65_000 + 10 * timeout_ms,
             hosts: if dice.one_in(3) { hosts } else { Vec::new() },
             is_memory_full: dice.one_in(4),
+            keeps: None,
         };
         Self {
             scenario: scenario(&drill, servers.as_ref()),
@@ -104,9 +109,28 @@ fn without_eviction(mut drill: Table, dice: &mut Dice) -> Table {
     drill
 }
 
+/// What `redis.conf` has instead of the running values, after a `CONFIG SET` without `CONFIG REWRITE`.
+fn outdated_file(drill: &Table, timeout_ms: u64, dice: &mut Dice) -> Table {
+    let appends = drill["config"].get("appendonly") == Some(&"yes".into());
+    let mut file = Table::new();
+    if !dice.one_in(5) {
+        file.insert(
+            "appendonly".into(),
+            if appends { "no" } else { "yes" }.into(),
+        );
+    }
+    if file.is_empty() || dice.one_in(4) {
+        let longer_ms = (2 * timeout_ms).cast_signed();
+        file.insert("cluster-node-timeout".into(), longer_ms.into());
+    }
+    file
+}
+
 /// Unlike a server, a drill saves no snapshots by default.
 fn config_file(drill: &Table) -> String {
-    let config = drill["config"].as_table().unwrap();
+    let mut config = drill["config"].as_table().unwrap().clone();
+    let next_start = drill.get("next-start").and_then(Value::as_table);
+    config.extend(next_start.cloned().unwrap_or_default());
     let lines = config.iter().map(|(name, value)| match value {
         Value::String(text) => format!("{name} {text}\n"),
         number => format!("{name} {number}\n"),
@@ -165,6 +189,9 @@ fn restart(nodes: &str, how: &str) -> String {
 
 /// Failures and mistakes of operators that no cluster gets over by itself. The hunt avoids most of them.
 fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
+    if dice.one_in(8) {
+        return of_master_without_replicas(healthy, dice);
+    }
     if dice.one_in(3) {
         return of_copies(healthy, dice);
     }
@@ -172,6 +199,23 @@ fn trouble(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
         .into_iter()
         .map(Part::Step)
         .collect()
+}
+
+/// Its files are the only copy, so it is started without a look. Its snapshot is old.
+fn of_master_without_replicas(healthy: &Scenario, dice: &mut Dice) -> Vec<Part> {
+    let nodes = &healthy.cluster.nodes;
+    let master = dice.pick(&Vec::from_iter(healthy.cluster.masters()));
+    let replicas = nodes.iter().filter(|node| node.replica_of == Some(master));
+    let mut parts = vec![Part::Step(run("SAVE", &nodes[master].name))];
+    for replica in replicas {
+        let forget = format!("CLUSTER FORGET {{id:{}}}", replica.name);
+        parts.extend([crash(&replica.name), run(&forget, "all")].map(Part::Step));
+    }
+    parts.extend([
+        Part::Gap { ms: 3000 },
+        Part::Step(crash(&nodes[master].name)),
+    ]);
+    parts
 }
 
 /// These leave copies that are not what they seem to be.
