@@ -179,9 +179,11 @@ fn present<'a>(attributes: &'a [(&str, String)]) -> impl Iterator<Item = (&'a st
     attributes.filter(|(name, value)| !value.is_empty() && (*name, *value) != ("fill-opacity", "1"))
 }
 
-/// XML has no escapes for control characters, so they are removed.
+/// XML has no escapes for control characters, U+FFFE and U+FFFF, so they are removed.
 fn text(text: &str) -> BytesText<'static> {
-    let printable: String = text.chars().filter(|it| !it.is_control()).collect();
+    let is_forbidden =
+        |letter: char| letter.is_control() || matches!(letter, '\u{fffe}' | '\u{ffff}');
+    let printable = text.replace(is_forbidden, "");
     BytesText::new(&printable).into_owned()
 }
 

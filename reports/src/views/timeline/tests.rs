@@ -44,6 +44,9 @@ fn the_same_run_makes_the_same_svg() {
 fn an_svg_is_well_formed_and_fetches_nothing() {
     let mut trace = kill_master();
     trace.header.drill = "</title><script>alert(1)</script> & \"'".to_owned();
+    let odd = ('\0'..='\u{a0}').chain(['\u{d7ff}', '\u{fffe}', '\u{ffff}', char::MAX]);
+    trace.header.drill.extend(odd);
+    trace.header.nodes[0].name.push('\u{ffff}');
     trace.header.nodes[1].name = "<image href=x>".to_owned();
     let text = svg(&trace, &Options::default()).unwrap();
     let document = roxmltree::Document::parse(&text).unwrap();
