@@ -8,7 +8,7 @@ use tiny_sort::stable::sort_by_key;
 
 use super::parts::{self, Part};
 use super::sweep::MergeError;
-use crate::results::summary::DrillOutcome;
+use crate::results::summary::{DrillOutcome, with_seed};
 
 /// All runs of a search or a tuning.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -176,7 +176,7 @@ impl Point {
     /// The command that repeats one of its runs.
     #[must_use]
     pub fn repeat(&self, seed: u64) -> String {
-        format!("{} --seed {seed}", self.command)
+        with_seed(&self.command, seed)
     }
 
     pub(crate) fn number_and_unit(&self) -> (&str, &str) {

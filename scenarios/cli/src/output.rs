@@ -6,7 +6,7 @@
 use std::fmt::Display;
 use std::io::{self, ErrorKind, IsTerminal, Write, stderr, stdout};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use console::Term;
 use redrill::reports::diagnostics::{Screen, View};
@@ -26,6 +26,26 @@ const MOST_MESSAGES: usize = 20;
 static MESSAGES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 static HAS_RESULT: AtomicBool = AtomicBool::new(false);
 static RESULT_IS_LOST: AtomicBool = AtomicBool::new(false);
+static CLIENTS: OnceLock<ClientOptions> = OnceLock::new();
+
+/// The `--client` options at the end of a command that we print.
+pub(crate) struct ClientOptions {
+    pub(crate) hidden: String,
+    pub(crate) whole: String,
+}
+
+/// On a terminal, people can copy our commands with those of their clients. Files and pipes never get these.
+pub(crate) fn show_on_terminal(clients: ClientOptions) {
+    CLIENTS.get_or_init(|| clients);
+}
+
+/// Text for people, as this stream may get it.
+fn for_stream(text: String, stream: &impl IsTerminal) -> String {
+    match CLIENTS.get().filter(|_| stream.is_terminal()) {
+        Some(clients) => text.replace(&clients.hidden, &printable(&clients.whole)),
+        None => text,
+    }
+}
 
 /// Text without other control characters than our colours.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -34,10 +54,9 @@ pub(crate) struct Styled(String);
 impl Styled {
     /// Text for standard output. `render` must end its lines.
     pub(crate) fn new(render: impl Fn(TextStyle) -> String) -> Self {
-        Self::with(
-            style_for(stdout().is_terminal(), &Term::stdout(), TERMINAL_WIDTH),
-            render,
-        )
+        let style = style_for(stdout().is_terminal(), &Term::stdout(), TERMINAL_WIDTH);
+        let Self(text) = Self::with(style, render);
+        Self(for_stream(text, &stdout()))
     }
 
     /// In coloured text, we cannot tell our escape codes from foreign ones. So text that has some gets no colours.
@@ -137,7 +156,7 @@ pub(crate) fn formatted(
     page: impl FnOnce() -> String,
 ) -> serde_json::Result<String> {
     match format {
-        Format::Human => Ok(page()),
+        Format::Human => Ok(for_stream(page(), &stdout())),
         Format::Json => json(result),
         Format::Ndjson => lines(),
     }
@@ -161,7 +180,7 @@ pub(crate) fn message(text: &str) {
 pub(crate) fn styled_message(render: impl Fn(TextStyle) -> String) {
     let Styled(text) = Styled::with(style(), render);
     // There is no place left to report this failure.
-    let _ = writeln!(stderr().lock(), "{text}");
+    let _ = writeln!(stderr().lock(), "{}", for_stream(text.clone(), &stderr()));
     let mut messages = MESSAGES.lock().unwrap_or_else(PoisonError::into_inner);
     messages.push(console::strip_ansi_codes(&text).into_owned());
     if messages.len() > MOST_MESSAGES {

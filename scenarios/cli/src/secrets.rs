@@ -42,6 +42,25 @@ pub(crate) fn shown_words() -> Vec<String> {
     shown(&words, |option| WITH_PASSWORD.contains(&option))
 }
 
+/// Hides the command of each `--client`. If it lacks its quotes, it goes on until the next option.
+fn without_clients(words: &[OsString]) -> Vec<String> {
+    let mut kept = Vec::new();
+    let mut words = words.iter().map(|word| word.to_string_lossy()).peekable();
+    while let Some(word) = words.next() {
+        let has_command =
+            word.starts_with("--client=") || word == "--client" && words.next().is_some();
+        if has_command {
+            kept.extend(["--client", "..."].map(str::to_owned));
+            while words.next_if(|next| !next.starts_with('-')).is_some() {
+                kept.push("...".to_owned());
+            }
+        } else {
+            kept.push(word.into_owned());
+        }
+    }
+    kept
+}
+
 /// A wrong command line may have a password after an option that redrill lacks, or that takes no value.
 fn error_without_passwords(mut command: clap::Command, words: &[OsString]) -> Error {
     let may_take_one = |option: &str| {
@@ -52,15 +71,14 @@ fn error_without_passwords(mut command: clap::Command, words: &[OsString]) -> Er
         Err(error) if error.use_stderr() => error,
         Ok(_) | Err(_) => command.error(
             ErrorKind::InvalidValue,
-            "an option for the password has a wrong value: write --pass=PASSWORD, or set REDISCLI_AUTH",
+            "a password or a command has a wrong form: write --pass=PASSWORD or --client='COMMAND'",
         ),
     }
 }
 
 fn shown(words: &[OsString], takes_password: impl Fn(&str) -> bool) -> Vec<String> {
     let mut shown: Vec<String> = Vec::new();
-    for word in words {
-        let word = word.to_string_lossy();
+    for word in without_clients(words) {
         let (option, value) = split_option(&word);
         let is_password = takes_password(option.trim_end_matches('='))
             || shown.last().is_some_and(|last| takes_password(last));

@@ -2,8 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use redrill::reports::summary::command_line;
 use redrill::{InvalidDrill, RealServers};
 
+use super::output::ClientOptions;
 use super::{Exit, output};
 
 #[derive(Debug, Default, clap::Args)]
@@ -30,10 +32,14 @@ impl ServerArguments {
                 .iter()
                 .try_fold(servers, |it: RealServers, command| it.client(command))
         };
-        self.try_find().and_then(add).map_err(|bad| {
+        let servers = self.try_find().and_then(add).map_err(|bad| {
             output::invalid_drill(&bad);
             Exit::Usage
-        })
+        })?;
+        if !clients.is_empty() {
+            output::show_on_terminal(client_options(&servers, clients));
+        }
+        Ok(servers)
     }
 
     /// Another server with the same modules.
@@ -53,5 +59,19 @@ impl ServerArguments {
     fn try_find(&self) -> Result<RealServers, InvalidDrill> {
         let servers = (self.server.iter()).try_fold(RealServers::default(), RealServers::server)?;
         (self.load_module.iter()).try_fold(servers, RealServers::load_module)
+    }
+}
+
+fn client_options(servers: &RealServers, commands: &[String]) -> ClientOptions {
+    let (options, _) = servers.arguments().as_chunks();
+    let of_clients = options.iter().filter(|[name, _]| name == "--client");
+    let hidden: Vec<String> = of_clients.flatten().cloned().collect();
+    let whole: Vec<String> = commands
+        .iter()
+        .map(|command| format!("--client {}", command_line(std::slice::from_ref(command))))
+        .collect();
+    ClientOptions {
+        hidden: command_line(&hidden),
+        whole: whole.join(" "),
     }
 }

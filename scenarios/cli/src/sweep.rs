@@ -161,6 +161,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     if let Some(find) = &arguments.find {
         return search(arguments, find, &options, servers).unwrap_or_else(|exit| exit);
     }
+    let command = command(arguments, &servers);
     let sweep = match Sweep::from_file_on(&arguments.drill, &options, servers) {
         Ok(sweep) => sweep,
         Err(bad) => {
@@ -195,7 +196,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
     let in_rounds = sweep.for_rounds().filter(|_| arguments.shard.is_none());
     match run(&sweep, in_rounds.as_ref(), &folder, &stop) {
         Ok((swept, None)) => {
-            let written = write(arguments, &swept, &references, &folder);
+            let written = write(&command, &swept, &references, &folder);
             written.max(print(
                 arguments.format,
                 arguments.details,
@@ -203,7 +204,9 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
                 (written == Exit::Pass).then_some(&folder),
             ))
         }
-        Ok((swept, Some(why))) => report_incomplete(arguments, &swept, &sweep, &folder, why),
+        Ok((swept, Some(why))) => {
+            report_incomplete(arguments, &command, &swept, &sweep, &folder, why)
+        }
         Err(error) => failed(error),
     }
 }
@@ -214,6 +217,7 @@ fn search(
     options: &Options,
     servers: RealServers,
 ) -> Result<Exit, Exit> {
+    let command = command_line(&command(arguments, &servers));
     let search = Search::from_file_on(&arguments.drill, find, options, servers)?;
     output::warnings(search.warnings());
     let default_folder =
@@ -225,7 +229,7 @@ fn search(
         folder: &folder,
         format: arguments.format,
         details: arguments.details,
-        command: command(arguments),
+        command,
         tuner: None,
     };
     Ok(trials::report(Charted::Search(&found), &view))
@@ -443,13 +447,13 @@ fn progress(total: u64, done: u64) -> ProgressBar {
 }
 
 fn write(
-    arguments: &SweepArguments,
+    command: &[String],
     swept: &SweepResult,
     references: &[ReferencePoint],
     folder: &Path,
 ) -> Exit {
     let written = files::write_sweep(swept, folder)
-        .and_then(|()| files::write_charts(swept, references, &command(arguments), folder));
+        .and_then(|()| files::write_charts(swept, references, &command_line(command), folder));
     match written {
         Ok(()) => Exit::Pass,
         Err(error) => Exit::Usage.because(error),
@@ -494,6 +498,7 @@ fn print_tables(swept: &SweepResult, details: bool, folder: Option<&Path>) {
 /// Prints the results of the seeds that every configuration has finished, and how to continue.
 fn report_incomplete(
     arguments: &SweepArguments,
+    command: &[String],
     swept: &SweepResult,
     sweep: &Sweep,
     folder: &Path,
@@ -518,9 +523,14 @@ fn report_incomplete(
         Missing::OtherSimulation => format!(
             "every configuration has finished {done} of {all} seeds. The simulation of redrill has \
              changed since then, so no runs were added to {shown}: they could not be compared. To \
-             run all seeds again:\n  {} --out {}",
-            command(arguments),
-            command_line(&[unused(folder).display().to_string()])
+             run all seeds again:\n  {}",
+            command_line(
+                &[
+                    command,
+                    &["--out".to_owned(), unused(folder).display().to_string()]
+                ]
+                .concat()
+            )
         ),
     });
     exit
@@ -537,8 +547,8 @@ fn unused(folder: &Path) -> PathBuf {
     unused.unwrap_or_default()
 }
 
-/// The command that reproduces the sweep.
-fn command(arguments: &SweepArguments) -> String {
+/// The words of the command that reproduces the sweep.
+fn command(arguments: &SweepArguments, servers: &RealServers) -> Vec<String> {
     let mut words = vec!["redrill".to_owned(), "sweep".into()];
     words.push(arguments.drill.display().to_string());
     let mut option = |name: &str, value: String| words.extend([name.to_owned(), value]);
@@ -569,11 +579,8 @@ fn command(arguments: &SweepArguments) -> String {
     if let Some(world) = arguments.world {
         option("--world", world.name().to_owned());
     }
-    for (name, path) in arguments.servers.options() {
-        option(name, path.display().to_string());
-    }
-    for command in &arguments.client {
-        option("--client", command.clone());
+    for [name, value] in servers.arguments().as_chunks().0 {
+        option(name, value.clone());
     }
     for path in &arguments.measured {
         option("--measured", path.display().to_string());
@@ -581,7 +588,7 @@ fn command(arguments: &SweepArguments) -> String {
     if let Some(shard) = arguments.shard {
         option("--shard", shard.to_string());
     }
-    command_line(&words)
+    words
 }
 
 /// One line per run, then a line with the results of all runs.

@@ -428,7 +428,10 @@ fn assert_rehearsal_and_hunt_can_be_read(version: &str, failure: &str) {
         assert_eq!(done.code, code, "{command}: {}{}", done.out, done.err);
     }
     let merged = json(&folder, "merged/hunt.json");
-    assert_contains(&merged, &json(&folder, "hunt-client/hunt.json"), &[]);
+    let mut saved = json(&folder, "hunt-client/hunt.json");
+    // The command of the client is left out.
+    saved["server_arguments"][1] = "...".into();
+    assert_contains(&merged, &saved, &[]);
 }
 
 #[test]

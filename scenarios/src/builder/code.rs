@@ -323,7 +323,7 @@ impl Drill {
         };
         client.add_to(
             &mut self.loaded.scenario,
-            self.servers.commands().len() + self.clients.len(),
+            self.servers.client_count() + self.clients.len(),
         );
         self.clients.push(client);
         self.world = WorldKind::Turmoil;

@@ -338,7 +338,7 @@ impl Drill {
         overrides: &[String],
     ) -> Result<ParsedDrill, InvalidDrill> {
         let mut parsed = self.servers.parse(file, overrides)?;
-        for (given, client) in (self.servers.commands().len()..).zip(&self.clients) {
+        for (given, client) in (self.servers.client_count()..).zip(&self.clients) {
             client.add_to(&mut parsed.scenario, given);
         }
         Ok(parsed)

@@ -1,6 +1,6 @@
 //! Hides passwords in pasted text, because error messages show its lines.
 
-use redrill_sim::scenario::passwords::{HIDDEN, is_directive};
+use redrill_sim::scenario::passwords::is_directive;
 
 /// Besides the directives and options that are named after a password, these words come before one.
 const BEFORE_PASSWORD: [&str; 5] = ["-a", "setuser", "user", "hello", "auth2"];
@@ -22,19 +22,6 @@ pub(crate) fn hidden(text: &str) -> String {
     hidden
 }
 
-/// A command of the user that we repeat. It loses only the logins of its URLs, so that any other one still runs.
-pub(crate) fn without_logins(command: &str) -> String {
-    let shown = |word: &str| {
-        let (scheme, rest) = word.split_once("://")?;
-        let (_, host) = rest.rsplit_once('@')?;
-        Some(format!("{scheme}://{HIDDEN}@{host}"))
-    };
-    let words = command.split_inclusive(' ');
-    words
-        .map(|word| shown(word).unwrap_or_else(|| word.to_owned()))
-        .collect()
-}
-
 fn start(line: &str) -> Option<usize> {
     let mut end = 0;
     let ends_word = |letter: char| letter.is_whitespace() || ";&|".contains(letter);
@@ -54,15 +41,4 @@ fn start(line: &str) -> Option<usize> {
         }
     }
     None
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_repeated_command_loses_only_its_logins() {
-        let shown = without_logins("app redis://me:a@b@db:1 http://other a@b");
-        assert_eq!(shown, "app redis://(redacted)@db:1 http://other a@b");
-    }
 }

@@ -194,9 +194,12 @@ pub struct HuntReport {
     /// The real servers; `None` for the built-in nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub servers: Option<Builds>,
-    /// The arguments of the command that chose them.
+    /// See [`RealServers::arguments`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub server_arguments: Vec<String>,
+    /// See [`RealServers::client_hashes`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_hashes: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<BaselineReport>,
     /// How many settings and commands of the real server the drills could use.
@@ -275,7 +278,16 @@ impl HuntReport {
     /// [`BadResults`] if it is something else, or if a newer version of redrill wrote it.
     pub fn read(report: serde_json::Value) -> Result<Self, BadResults> {
         check_version(&report, SCHEMA_VERSION_OF_PROGRAMS)?;
-        serde_json::from_value(report).map_err(BadResults::Malformed)
+        let mut report: Self = serde_json::from_value(report).map_err(BadResults::Malformed)?;
+        // Releases up to 0.9 saved the commands of clients.
+        if report.client_hashes.is_empty() {
+            for [option, value] in report.server_arguments.as_chunks_mut().0 {
+                if option == "--client" {
+                    "...".clone_into(value);
+                }
+            }
+        }
+        Ok(report)
     }
 
     /// Adds the results of another machine.
@@ -295,6 +307,7 @@ impl HuntReport {
         }
         if self.server_arguments.is_empty() && self.servers.is_none() {
             (self.servers, self.server_arguments) = (other.servers, other.server_arguments);
+            self.client_hashes = other.client_hashes;
         }
         self.learned = self.learned.or(other.learned);
         self.kept = self
@@ -357,6 +370,7 @@ impl Default for HuntReport {
             interrupted: false,
             servers: None,
             server_arguments: Vec::new(),
+            client_hashes: Vec::new(),
             baseline: None,
             learned: None,
             kept: None,

@@ -1,6 +1,7 @@
 //! One run: the servers and clients that take part, the memory that it needs, and its judged result.
 
 pub mod client;
+mod client_command;
 pub(crate) mod culprit;
 mod error;
 pub(crate) mod finished;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use redrill_node::Engine;
 use redrill_reports::summary::command_line;
-use redrill_sim::scenario::servers::{Launch, Module, Server, Servers};
-use redrill_sim::{WorldKind, find_client, find_module, find_server, ignored_settings};
+use redrill_sim::scenario::servers::{Module, Server, Servers};
+use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
 
-use crate::drill::pasted_passwords::without_logins;
+use super::client_command::ClientCommand;
 use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
 
 /// The real servers that run a drill or a sweep. Without any, the built-in nodes run.
@@ -18,8 +18,8 @@ pub struct RealServers {
     main: Option<Server>,
     named: Vec<(Engine, Server)>,
     modules: Vec<Module>,
-    clients: Vec<Launch>,
-    /// As on the command line.
+    clients: Vec<ClientCommand>,
+    /// As on the command line, but without the commands of clients.
     arguments: Vec<String>,
 }
 
@@ -79,39 +79,29 @@ impl RealServers {
     /// # Errors
     /// [`InvalidDrill`] if there is no such program, or if it cannot be simulated.
     pub fn client(mut self, command: &str) -> Result<Self, InvalidDrill> {
-        let mut words = shlex::split(command).unwrap_or_default();
-        if words
-            .iter()
-            .any(|it| ["|", "||", "&", "&&", ";", "<", ">", ">>", "2>&1"].contains(&it.as_str()))
-        {
-            return Err(refused(
-                "no shell runs the command of a client. Put it into sh -c '...'",
-            ));
-        }
-        if words
-            .first()
-            .is_some_and(|it| it.contains('=') && !it.contains('/'))
-        {
-            words.insert(0, "env".to_owned());
-        }
-        let Some((name, arguments)) = words.split_first() else {
-            return Err(refused(
-                "the command of a client is empty, or its quotes do not match. Write it as in --client 'python service.py'",
-            ));
-        };
-        self.clients
-            .push(find_client(name, arguments).map_err(|error| refused(&error.to_string()))?);
+        let client = ClientCommand::parse(command, self.clients.len() + 1)
+            .map_err(|error| refused(&error.to_string()))?;
         self.arguments
-            .extend(["--client".to_owned(), without_logins(command)]);
+            .extend(["--client".to_owned(), format!("{} ...", client.name)]);
+        self.clients.push(client);
         Ok(self)
     }
 
-    /// The commands of [`Self::client`].
+    pub(crate) const fn client_count(&self) -> usize {
+        self.clients.len()
+    }
+
+    /// For each [client](Self::client), a hash of its command and of the files that this names.
     #[doc(hidden)]
     #[must_use]
-    pub fn commands(&self) -> Vec<String> {
-        let own = self.arguments.chunks(2).filter(|it| it[0] == "--client");
-        own.map(|it| it[1].clone()).collect()
+    pub fn client_hashes(&self) -> Vec<String> {
+        self.clients.iter().map(ClientCommand::hash).collect()
+    }
+
+    /// The files that the commands of the clients name.
+    #[doc(hidden)]
+    pub fn client_files(&self) -> impl Iterator<Item = &Path> {
+        self.clients.iter().flat_map(ClientCommand::files)
     }
 
     pub(crate) fn without_clients(&self) -> Self {
@@ -129,7 +119,8 @@ impl RealServers {
         self.arguments.is_empty()
     }
 
-    /// The arguments of the command that choose these servers.
+    /// The arguments of the command that choose these servers. The command of a client can contain secrets, so it is
+    /// shortened to `NAME ...`, with the name of its program.
     #[must_use]
     pub fn arguments(&self) -> &[String] {
         &self.arguments
@@ -177,7 +168,8 @@ impl RealServers {
     ) -> Result<ParsedDrill, InvalidDrill> {
         let parse = |nodes, overrides: &[String]| {
             let mut parsed = file.parse_for(nodes, self.clients.len(), overrides)?;
-            parsed.scenario.processes = self.clients.as_slice().into();
+            let launches = self.clients.iter().map(|client| client.launch.clone());
+            parsed.scenario.processes = launches.collect();
             Ok::<_, InvalidDrill>(parsed)
         };
         if !self.has_servers() {

@@ -83,17 +83,47 @@ impl Invocation {
     }
 }
 
+/// What a command line has in place of the command of a client, which can contain secrets.
+const HIDDEN_CLIENT: &str = "--client '...'";
+
 /// Joins words into a command for a POSIX shell. The passwords of a `--set` are hidden.
+///
+/// Each `--client` comes last, with `'...'` in place of its command. If that was given as `NAME ...`, a comment has the name.
 #[must_use]
 pub fn command_line(words: &[String]) -> String {
-    let shown = words
+    let mut shown = Vec::new();
+    let mut clients = Vec::new();
+    let mut words = words.iter();
+    while let Some(word) = words.next() {
+        if word == "--client"
+            && let Some(client) = words.next()
+        {
+            clients.push(client);
+            continue;
+        }
+        shown.push(quoted(word));
+        if word == "--set" {
+            shown.extend(words.next().map(|set| quoted(&shown_override(set))));
+        }
+    }
+    shown.extend(clients.iter().map(|_| HIDDEN_CLIENT.to_owned()));
+    let names: Vec<String> = clients
         .iter()
-        .enumerate()
-        .map(|(index, word)| match &words[..index] {
-            [.., flag] if flag == "--set" => quoted(&shown_override(word)),
-            _ => quoted(word),
-        });
-    shown.collect::<Vec<_>>().join(" ")
+        .filter_map(|client| client.strip_suffix(" ..."))
+        .map(|name| name.replace(char::is_control, " "))
+        .collect();
+    if !names.is_empty() {
+        shown.push(format!("# {}", names.join(", ")));
+    }
+    shown.join(" ")
+}
+
+/// Adds a seed to a saved [`command_line`]. At its end, the seed could be in the comment.
+pub(crate) fn with_seed(command: &str, seed: u64) -> String {
+    match command.split_once(HIDDEN_CLIENT) {
+        Some((start, end)) => format!("{start}--seed {seed} {HIDDEN_CLIENT}{end}"),
+        None => format!("{command} --seed {seed}"),
+    }
 }
 
 /// Quotes a word for a POSIX shell, if necessary.

@@ -43,6 +43,7 @@ pub use assessment::{Assessment, Issue};
 pub use explanations::explanations;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
+pub(crate) use invocation::with_seed;
 pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
 use unexpected::unexpected_outages;
 use weather_run::WeatherRun;

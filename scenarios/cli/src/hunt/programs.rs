@@ -19,6 +19,7 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     let (arguments, began) = (search.arguments, Instant::now());
     let servers = arguments.servers.find_with(&arguments.client)?;
     let server_arguments = servers.arguments().to_vec();
+    let client_hashes = servers.client_hashes();
     let drill = files::checked(ProgramHunt::read(
         arguments.drill.as_deref(),
         &arguments.set,
@@ -33,6 +34,7 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
         interrupted: search.is_stopped(),
         servers: builds,
         server_arguments,
+        client_hashes,
         ..HuntReport::of_programs(&found)
     };
     let _lock = files::lock_folder(&arguments.out);

@@ -6,7 +6,7 @@ use redrill_sim::scenario::servers::Builds;
 use redrill_sim::weather::Weather;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 use super::plan::Sweep;
 
@@ -16,9 +16,6 @@ const SCHEMA_VERSION: u32 = 1;
 /// Default folders are named after a hash of the first line of `runs.ndjson`. In this hash, the release is always the
 /// first one: so each release finds the folders of the others.
 const RELEASE_IN_HASH: &str = "0.1.0";
-
-/// Bytes. A larger file in the command of a program is data.
-const LARGEST_PROGRAM: u64 = 1 << 30;
 
 /// The first line of `runs.ndjson`. The number of seeds is not part of it, so that more seeds can be added later.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -70,22 +67,6 @@ pub(super) fn of_recordings(weather: &Weather, fixed: &[String]) -> String {
         text += &format!("{:?}", weather.replay);
     }
     text
-}
-
-/// A command can contain a secret, so only its hash is saved.
-pub(super) fn of_program(command: &str) -> String {
-    let is_small = |path: &String| {
-        std::fs::metadata(path).is_ok_and(|it| it.is_file() && it.len() <= LARGEST_PROGRAM)
-    };
-    let files = shlex::split(command)
-        .unwrap_or_default()
-        .into_iter()
-        .filter(is_small);
-    let contents = files.filter_map(|path| std::fs::read(path).ok());
-    let hash = contents.fold(xxh3_64(command.as_bytes()), |hash, it| {
-        xxh3_64_with_seed(&it, hash)
-    });
-    format!("{hash:016x}")
 }
 
 impl Sweep {

@@ -208,11 +208,7 @@ impl Sweep {
             planned_seeds,
             failures_per_year: failures_per_year.unwrap_or(FAILURES_PER_YEAR),
             world: servers.world_instead_of(options.world),
-            programs: servers
-                .commands()
-                .iter()
-                .map(|it| super::identity::of_program(it))
-                .collect(),
+            programs: servers.client_hashes(),
             servers,
             jobs: options.jobs,
             shard: options.shard,

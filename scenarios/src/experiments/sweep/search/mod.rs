@@ -234,8 +234,7 @@ impl Search {
                 self.subject.path
             ),
         ];
-        let programs = self.servers.commands();
-        parts.extend(programs.iter().map(|command| identity::of_program(command)));
+        parts.extend(self.servers.client_hashes());
         trials::digest(&parts)
     }
 
