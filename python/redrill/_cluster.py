@@ -13,7 +13,7 @@ from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any, TypeVar
-from urllib.parse import quote, urlencode
+from urllib.parse import quote, urlencode, urlsplit
 
 from . import _serve
 from ._results import DrillError, Event, EventKind, Fault, Node, Result
@@ -69,7 +69,7 @@ class Cluster:
     def _connect(self, control: str, addresses: list[str]) -> None:
         self._loop: asyncio.AbstractEventLoop | None = None
         self._last_seen: dict[tuple[str | None, ...], int] = {}
-        self._control = control.removeprefix("http://")
+        self._control = urlsplit(control)
         self.addresses: list[str] = addresses
         """`host:port` of all nodes."""
         # Drills mostly kill masters, so a replica is the better node to start from.
@@ -218,8 +218,8 @@ class Cluster:
         body = json.dumps({key: value for key, value in keys.items() if value is not None}) if keys else None
         try:
             # urllib would send this to $http_proxy.
-            with closing(HTTPConnection(self._control, timeout=None)) as connection:
-                connection.request(method, path, body)
+            with closing(HTTPConnection(self._control.netloc, timeout=None)) as connection:
+                connection.request(method, self._control.path + path, body)
                 response = connection.getresponse()
                 text = response.read().decode().rstrip()
         except (OSError, HTTPException) as error:

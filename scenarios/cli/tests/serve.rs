@@ -189,3 +189,39 @@ fn a_web_page_cannot_control_the_drill() {
         assert_eq!(answer.0, code, "{headers}: {}", answer.1);
     }
 }
+
+#[test]
+fn only_who_knows_the_whole_control_url_can_get_at_a_password() {
+    let drill = "[config]\nrequirepass = 'S3cret'\nmasterauth = 'S3cret'";
+    let mut served = Served::start(drill, &[]);
+    let token_path = std::mem::take(&mut served.token_path);
+    let steps = [
+        "run = 'CONFIG SET requirepass mine'\non = 'm1'",
+        "session = 'CONFIG GET masterauth'\non = 'm1'",
+        "poll = 'CONFIG GET masterauth'\nuntil = 'S3'\non = 'm1'",
+        "edit-config = 'appendonly yes'\non = 'm1'",
+    ];
+    for step in steps {
+        let (code, why) = served.post("/steps", step);
+        assert_eq!(code, 403, "{step}: {why}");
+    }
+    let wrong_token = format!("/{}/login", "0".repeat(32));
+    for path in [
+        "/",
+        "/nodes",
+        "/events",
+        "/drill",
+        "/password",
+        "/login",
+        &wrong_token,
+    ] {
+        assert!(!served.get(path).contains("S3cret"), "{path}");
+    }
+    assert_eq!(served.post("/steps", "crash = 'r1'").0, 200);
+
+    served.token_path = token_path;
+    assert_eq!(served.get("/password"), "\"S3cret\"\n");
+    assert!(served.get("/login").contains("S3cret"));
+    assert!(served.get("").contains("time_ms"));
+    assert_eq!(served.post("/steps", steps[1]).0, 200);
+}

@@ -16,7 +16,7 @@ pub(super) struct Backup {
 
 impl Backup {
     pub(super) fn new() -> Result<Self, String> {
-        let name = format!("lab-unsaved-{:.8}.toml", crate::serve::secret()?);
+        let name = format!("lab-unsaved-{:.8}.toml", crate::serve::token::secret()?);
         Ok(Self {
             path: Path::new(FOLDER).join(name),
             written: Ok(None),

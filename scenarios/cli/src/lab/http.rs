@@ -22,6 +22,7 @@ use super::requests::Request;
 use super::state::{Lab, State};
 use super::{page, runs, view};
 use crate::serve::browsers;
+use crate::serve::token::after_token;
 
 /// A page that waits for a change gets the old state after this time, and asks again.
 const WAITS_AT_MOST: Duration = Duration::from_secs(25);
@@ -147,16 +148,6 @@ async fn answer(
         }
         _ => Err(refusal(StatusCode::NOT_FOUND, "the lab has no such page")),
     }
-}
-
-/// The time that this takes does not say how much of a token is right.
-fn after_token<'a>(path: &'a str, prefix: &str) -> Option<&'a str> {
-    let (given, rest) = path.split_at_checked(prefix.len())?;
-    let differences = given
-        .bytes()
-        .zip(prefix.bytes())
-        .fold(0, |found, (one, other)| found | (one ^ other));
-    (std::hint::black_box(differences) == 0).then_some(rest)
 }
 
 /// Parsing a drill holds the state for a while, and a command runs one. Other requests go on meanwhile.

@@ -160,7 +160,7 @@ async fn serve(arguments: &LabArguments, site: &Site) -> Result<(), String> {
     let listener = listener
         .map_err(|error| format!("cannot listen on port {port}: {error}. Try without --port"))?;
     let address = listener.local_addr().map_err(|error| error.to_string())?;
-    let token = crate::serve::secret()?;
+    let token = crate::serve::token::secret()?;
     let url = format!("http://{address}/{token}/");
     let interrupted = tokio::spawn(interrupt::requested());
     // Lets that task install its handlers before anybody knows the address.

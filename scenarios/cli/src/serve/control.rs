@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::ServeArguments;
 use super::heal::heal;
-use super::requests::Control;
+use super::requests::{Control, Sender};
 use super::status::Status;
 use crate::output;
 
@@ -103,7 +103,8 @@ pub(super) async fn run_outside(
             .iter()
             .map(|node| options.announced(node.address))
             .collect();
-        let line = json!({"nodes": addresses, "control": format!("http://{url}")});
+        let token = control.token_path.as_deref().unwrap_or_default();
+        let line = json!({"nodes": addresses, "control": format!("http://{url}{token}")});
         output::result(&format!("{line}\n"));
     }
     read_lines(Arc::clone(&control), options.until_eof);
@@ -168,7 +169,7 @@ fn read_lines(control: Arc<Control>, until_eof: bool) {
             let done = match line.trim() {
                 "heal" => (runtime.block_on(heal("", &control)))
                     .map(|_| "the faults of all steps have ended".to_owned()),
-                _ => (runtime.block_on(control.run_step(&line)))
+                _ => (runtime.block_on(control.run_step(&line, Sender::Owner)))
                     .map(|(_, words)| format!("running {words}")),
             };
             match done {

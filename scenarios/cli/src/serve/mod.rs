@@ -16,6 +16,7 @@ mod repeat;
 mod requests;
 mod simulated;
 mod status;
+pub(crate) mod token;
 mod wait;
 
 use std::net::SocketAddr;
@@ -24,6 +25,8 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 
 use redrill::internal::{Clock, Rehearsal};
 use redrill::reports::diagnostics::View;
+use redrill::sim::client::Logins;
+use redrill::sim::scenario::login::Login;
 use redrill::{Drill, FinishedRun, LiveDrill, Outcome, RunDrillError};
 use tokio::sync::{oneshot, watch};
 
@@ -35,6 +38,7 @@ use self::repeat::History;
 use self::requests::Control;
 use self::simulated::Simulated;
 use self::status::Status;
+use self::token::secret;
 use super::{Exit, files, human, output};
 
 /// The name of all clients outside of the simulation together.
@@ -71,10 +75,15 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
     let _ = rlimit::increase_nofile_limit(u64::MAX);
     let scenario = drill.scenario();
     let addresses = arguments.addresses(scenario.cluster.nodes.len(), scenario.needs_password())?;
+    let has_password =
+        Login::of(scenario).password.is_some() || !Logins::of(scenario).passwords().is_empty();
     let default = || Path::new("redrill-out").join(format!("{}-serve", drill.file_name()));
     let folder = arguments.out.clone().unwrap_or_else(default);
     let (steering, mut control) = prepare(arguments, drill, &addresses);
     control.drill = control.drill.with_secret(secret()?);
+    if has_password {
+        control.token_path = Some(format!("/{}", secret()?));
+    }
     if control.drill.login().tls {
         let path =
             std::path::absolute(folder.join("certificate.pem")).map_err(|it| it.to_string())?;
@@ -148,6 +157,7 @@ fn prepare(
         is_manual: arguments.manual,
         is_simulated: false,
         certificate: None,
+        token_path: None,
         failure: watch::Sender::new(None),
         result: None.into(),
     };
@@ -206,12 +216,4 @@ fn run_and_report(
             exit.max(Exit::Usage)
         },
     ))
-}
-
-/// A random password of 128 bits.
-pub(crate) fn secret() -> Result<String, String> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes)
-        .map_err(|error| format!("the system gives no random numbers: {error}"))?;
-    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }

@@ -10,7 +10,7 @@ use hyper::body::{Bytes, Incoming};
 use hyper::{Request, Response, StatusCode};
 use redrill::internal::LiveStep;
 use redrill::sim::limits::{STEPS, TEXT_MB};
-use redrill::sim::scenario::Trigger;
+use redrill::sim::scenario::{StepAction, Trigger};
 use redrill::{LiveDrill, TextStyle};
 use serde::Deserialize;
 use serde_json::json;
@@ -21,9 +21,12 @@ use super::conductor::{Change, Wish};
 use super::heal::heal;
 use super::real_time::Failure;
 use super::status::Status;
+use super::token::after_token;
 use super::wait::wait;
 
 const ROUTES: &str = "there are GET /, /nodes, /events, /drill, /password and /login, and POST /steps, /heal, /wait and /stop";
+
+const NEEDS_TOKEN: &str = "this request can reveal a password of the drill: send it to the whole `control` URL that redrill serve has printed";
 
 /// The body of a response, or why there is none.
 pub(super) type Answer = Result<String, Refusal>;
@@ -54,9 +57,28 @@ pub(super) struct Control {
     pub(super) is_simulated: bool,
     /// The file that clients need for TLS.
     pub(super) certificate: Option<PathBuf>,
+    /// `/TOKEN`, if the drill has a password and a real port.
+    pub(super) token_path: Option<String>,
     pub(super) failure: Failure,
     /// The summary as JSON, at the end.
     pub(super) result: Mutex<Option<oneshot::Receiver<String>>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Sender {
+    /// It may know the passwords of the drill.
+    Owner,
+    /// It knows only the port.
+    Stranger,
+}
+
+impl Sender {
+    fn may_know_passwords(self) -> Result<(), Refusal> {
+        match self {
+            Self::Owner => Ok(()),
+            Self::Stranger => Err((StatusCode::FORBIDDEN, NEEDS_TOKEN.to_owned())),
+        }
+    }
 }
 
 /// The body of `POST /stop`.
@@ -84,30 +106,48 @@ impl Control {
             .await
             .map_err(invalid)?;
         browsers::check(&head.headers).map_err(|why| (StatusCode::FORBIDDEN, why.to_owned()))?;
-        self.answer(
-            head.method.as_str(),
-            head.uri.path(),
-            body.to_bytes().into(),
-        )
-        .await
+        let (sender, path) = self.sender_and_route(head.uri.path());
+        self.answer(head.method.as_str(), path, body.to_bytes().into(), sender)
+            .await
     }
 
-    pub(super) async fn answer(&self, method: &str, path: &str, body: Vec<u8>) -> Answer {
+    fn sender_and_route<'a>(&self, path: &'a str) -> (Sender, &'a str) {
+        let Some(token) = &self.token_path else {
+            return (Sender::Owner, path);
+        };
+        match after_token(path, token) {
+            Some("") => (Sender::Owner, "/"),
+            Some(route) => (Sender::Owner, route),
+            None => (Sender::Stranger, path),
+        }
+    }
+
+    pub(super) async fn answer(
+        &self,
+        method: &str,
+        path: &str,
+        body: Vec<u8>,
+        sender: Sender,
+    ) -> Answer {
         let body = redrill::internal::decode_text(body).map_err(invalid)?;
         match (method, path) {
             ("GET", "/") => Ok(self.describe()),
             ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),
             ("GET", "/events") => Ok(json!(self.status.borrow().events).to_string()),
             ("GET", "/drill") => Ok(self.status.borrow().drill()),
-            ("GET", "/password") => Ok(json!(self.drill.password()).to_string()),
+            ("GET", "/password") => {
+                sender.may_know_passwords()?;
+                Ok(json!(self.drill.password()).to_string())
+            }
             ("GET", "/login") => {
+                sender.may_know_passwords()?;
                 let mut login = json!(self.drill.login());
                 login["certificate"] =
                     json!(self.certificate.as_deref().map(|it| it.to_string_lossy()));
                 Ok(login.to_string())
             }
             ("POST", "/steps") => {
-                let (step, words) = self.run_step(&body).await?;
+                let (step, words) = self.run_step(&body, sender).await?;
                 Ok(json!({"running": words, "step": step}).to_string())
             }
             ("POST", "/heal") => heal(&as_toml(&body)?, self).await,
@@ -136,7 +176,11 @@ impl Control {
 
     /// Runs a step, written in TOML or JSON. Without a text, the next one of the drill. Returns its number and its
     /// words when it has begun, or is planned for later.
-    pub(super) async fn run_step(&self, text: &str) -> Result<(usize, String), Refusal> {
+    pub(super) async fn run_step(
+        &self,
+        text: &str,
+        sender: Sender,
+    ) -> Result<(usize, String), Refusal> {
         STEPS
             .check(self.status.borrow().history.step_count() as u64 + 1)
             .map_err(invalid)?;
@@ -147,6 +191,9 @@ impl Control {
             text => {
                 let step = self.drill.parse_step(&as_toml(text)?);
                 let step = step.map_err(|bad| invalid(bad.render(TextStyle::default())))?;
+                if can_reach_settings(&step.step.action) {
+                    sender.may_know_passwords()?;
+                }
                 (text.lines().collect::<Vec<_>>().join(", "), step)
             }
         };
@@ -208,6 +255,17 @@ impl Control {
             )
         })
     }
+}
+
+/// With such a step, a stranger could set a password, log in with it, and read `masterauth`.
+const fn can_reach_settings(action: &StepAction) -> bool {
+    matches!(
+        action,
+        StepAction::Run { .. }
+            | StepAction::Session { .. }
+            | StepAction::Poll { .. }
+            | StepAction::EditConfig { .. }
+    )
 }
 
 /// A request may be written in TOML or in JSON.

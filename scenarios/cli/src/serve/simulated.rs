@@ -12,7 +12,7 @@ use redrill::internal::{Leader, Session};
 use redrill::sim::trace::{Event, Record};
 
 use super::conductor::Steering;
-use super::requests::{Answer, Control, invalid, with_status};
+use super::requests::{Answer, Control, Sender, invalid, with_status};
 
 type Answering<'a> = Pin<Box<dyn Future<Output = Answer> + 'a>>;
 
@@ -100,6 +100,6 @@ fn begin<'a>(control: &'a Control, bytes: &[u8]) -> Option<Answering<'a>> {
     let body = bytes[start..].get(..length.unwrap_or(0))?.to_vec();
     let (method, path) = (request.method?.to_owned(), request.path?.to_owned());
     Some(Box::pin(async move {
-        control.answer(&method, &path, body).await
+        control.answer(&method, &path, body, Sender::Owner).await
     }))
 }

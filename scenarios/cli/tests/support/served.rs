@@ -11,6 +11,8 @@ pub(crate) struct Served {
     process: Child,
     pub(crate) nodes: Vec<String>,
     control: String,
+    /// The path of the control URL.
+    pub(crate) token_path: String,
     folder: tempfile::TempDir,
 }
 
@@ -43,12 +45,15 @@ impl Served {
             panic!("{error}: {line}{message}")
         });
         let nodes = ready["nodes"].as_array().unwrap().iter();
+        let url = ready["control"].as_str().unwrap().replace("http://", "");
+        let (control, token_path) = url.split_at(url.find('/').unwrap_or(url.len()));
         Self {
             process,
             nodes: nodes
                 .map(|node| node.as_str().unwrap().to_owned())
                 .collect(),
-            control: ready["control"].as_str().unwrap().replace("http://", ""),
+            control: control.to_owned(),
+            token_path: token_path.to_owned(),
             folder,
         }
     }
@@ -95,6 +100,7 @@ impl Served {
         body: &str,
     ) -> (u16, String) {
         let mut stream = TcpStream::connect(&self.control).unwrap();
+        let path = format!("{}{path}", self.token_path);
         let length = body.len();
         write!(
             stream,
