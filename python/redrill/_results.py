@@ -99,7 +99,8 @@ class Result:
             why = f"the drill did not pass: {self.summary['outcome']}"
         else:
             return None
-        return f"{why}; see {self.report}\n\n{self.details}"
+        where = f"; see {self.report}" if self.report.is_file() else ""
+        return f"{why}{where}\n\n{self.details}"
 
     @property
     def details(self) -> str:

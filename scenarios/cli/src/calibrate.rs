@@ -79,6 +79,7 @@ pub(crate) fn calibrate(arguments: &CalibrateArguments) -> Result<Exit, Exit> {
     let printed = output::print_as(arguments.format, &comparisons, String::new);
     let _lock = arguments.out.as_deref().and_then(files::lock_folder);
     if let Some(folder) = &arguments.out {
+        crate::one_result::begin(folder);
         files::write_calibration(&comparisons, folder).or_exit(Exit::Usage)?;
     }
     let differs = all_ran && comparisons.iter().any(|it| !it.outside().is_empty());

@@ -18,6 +18,7 @@ use crate::completions::DrillPath;
 use crate::exit::OrExit;
 use crate::import::{self, Import, SourceArguments};
 use crate::kubernetes::{self, KubernetesArguments};
+use crate::one_result;
 use crate::output::ViewArguments;
 use crate::scripts::REPAIR_FOLDER;
 use crate::servers::ServerArguments;
@@ -145,6 +146,7 @@ fn imported(
     let source = SourceArguments::of(path, &arguments.cluster.access)
         .with_settings(&arguments.cluster.config, arguments.engine);
     let import = Import::read(&source, "imported")?;
+    one_result::begin(&arguments.out);
     let folder = match index {
         0 => arguments.out.clone(),
         later => arguments.out.join((later + 1).to_string()),

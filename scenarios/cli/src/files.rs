@@ -25,7 +25,7 @@ use redrill_node::ServerVersion;
 use tempfile::NamedTempFile;
 
 use super::output::Styled;
-use super::{Exit, changes, output, own_files};
+use super::{Exit, changes, one_result, output, own_files};
 
 /// Reads a drill file with the overrides of `--engine` and `--set`, and prints its errors and warnings.
 ///
@@ -108,15 +108,9 @@ fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
             .or_default()
             .extend([line, "\n"]);
     }
-    let file = |name: &str| folder.join(redrill::internal::file_name(name) + ".log");
-    // Otherwise a program that printed nothing would seem to have printed what an earlier one did.
-    for program in clients.iter().filter(|it| it.is_program) {
-        if file(&program.name).exists() {
-            outputs.entry(&program.name).or_default();
-        }
-    }
     for (name, output) in outputs {
-        write_text(&file(name), &output)?;
+        let file = folder.join(redrill::internal::file_name(name) + ".log");
+        write_text(&file, &output)?;
     }
     Ok(())
 }
@@ -127,9 +121,7 @@ fn write_outputs(trace: &Trace, folder: &Path) -> Result<(), String> {
 /// A message that names the file.
 pub(crate) fn write_log(trace: &Trace, folder: &Path) -> Result<(), String> {
     let log = folder.join("events.ndjson");
-    replace(&log, own_files::claim, &|file| {
-        trace_io::write(trace, BufWriter::new(file))
-    })
+    write_own(&log, &|file| trace_io::write(trace, BufWriter::new(file)))
 }
 
 /// Writes `report.html` about many seeds. `worst` is the run whose timeline it shows.
@@ -340,6 +332,14 @@ pub(crate) fn create_folder(folder: &Path) -> Result<(), String> {
         .map_err(|error| format!("cannot create the folder {}: {error}", folder.display()))
 }
 
+/// Creates a folder, and tries to write a file in it. For a command that would otherwise notice it after hours.
+pub(crate) fn check_folder(folder: &Path) -> Result<(), String> {
+    create_folder(folder)?;
+    tempfile::tempfile_in(folder)
+        .and_then(|mut file| file.write_all(b"\n"))
+        .map_err(|error| format!("cannot write to the folder {}: {error}", folder.display()))
+}
+
 /// Waits until no other process writes to a folder, and keeps others out until the result is dropped. Otherwise the
 /// folder could have the event log of one run and the report of another. Creates the folder.
 ///
@@ -368,7 +368,17 @@ pub(crate) fn write_json(
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    replace(path, own_files::claim, &|mut file| file.write_all(bytes))
+    write_own(path, &|mut file| file.write_all(bytes))
+}
+
+fn write_own(path: &Path, fill: &dyn Fn(&File) -> io::Result<()>) -> Result<(), String> {
+    let claim = |path: &Path, new: &Path| {
+        one_result::mark_folders_of(path)?;
+        own_files::claim(path, new)
+    };
+    replace(path, claim, fill)?;
+    one_result::add_written(path);
+    Ok(())
 }
 
 /// Replaces a file atomically: an interrupt or a full disk leaves the old file, never a part of the new one. We write

@@ -26,6 +26,7 @@ mod markdown;
 mod memory;
 mod merge;
 mod museum;
+mod one_result;
 mod output;
 mod own_files;
 mod record;
@@ -146,6 +147,9 @@ fn main() -> Exit {
     internal_error::end_at_any_panic();
     let matches = secrets::parse(|| help::by_task(Cli::command()));
     let format = matches.as_ref().ok().and_then(format_of);
+    if let Some((_, arguments)) = matches.iter().find_map(ArgMatches::subcommand) {
+        one_result::add_inputs_of(arguments);
+    }
     let cli = match matches.and_then(|it| Cli::from_arg_matches(&it)) {
         Ok(cli) => cli,
         Err(error) => {
@@ -158,6 +162,7 @@ fn main() -> Exit {
         }
     };
     let exit = execute(cli.command).unwrap_or_else(|exit| exit);
+    one_result::name_kept_files();
     if format == Some(Format::Json) {
         output::end_json();
     }

@@ -12,7 +12,7 @@ use redrill::reports::sweep::{MergeError, Sweep, SweepData};
 use redrill::reports::tuning::{Tuning, TuningData};
 
 use super::trials::{self, SEARCH_FILE, TUNING_FILE, View};
-use super::{Exit, Format, files, hunt, output, saved};
+use super::{Exit, Format, files, hunt, one_result, output, saved};
 use crate::exit::OrExit;
 
 /// Combine the parts of a sweep, a tuning or a hunt that several machines have run.
@@ -84,6 +84,8 @@ fn read(folder: &Path) -> Result<Part, String> {
         folder,
         &["sweep.json", "hunt.json", SEARCH_FILE, TUNING_FILE],
     )?;
+    // The merged result can name the drills in it.
+    one_result::add_input(folder);
     let text = saved::text(&path)?;
     let part = results::json(&text).and_then(|json| match json["kind"].as_str() {
         Some(SearchData::KIND) => results::search(json).map(|data| Part::Search(Box::new(data))),
@@ -128,6 +130,7 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exi
     let sweep = Sweep::new(data);
     let folder = &arguments.out;
     let _lock = files::lock_folder(folder);
+    one_result::begin(folder);
     let written = files::write_sweep(&sweep, folder)
         .and_then(|()| files::write_charts(&sweep, &[], &command(arguments), folder));
     let saved_in = written.is_ok().then_some(folder.as_path());
@@ -173,6 +176,7 @@ fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exi
     }
     .print(arguments.format, &page);
     let _lock = files::lock_folder(&arguments.out);
+    one_result::begin(&arguments.out);
     Ok(Exit::of(outcome)
         .max(printed)
         .max(end(hunt::save_report(&whole, &arguments.out), missing)))

@@ -202,6 +202,8 @@ fn page(searched: &[Searched]) -> String {
 /// Writes the smallest drill for each bug that was found.
 fn save(searched: &[Searched], folder: Option<&Path>) -> Result<(), String> {
     let Some(folder) = folder else { return Ok(()) };
+    let _lock = files::lock_folder(folder);
+    crate::one_result::begin(folder);
     for one in searched {
         let Some(shrunk) = &one.shrunk else { continue };
         let name = one.exhibit.bug.name();

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use xxhash_rust::xxh3::Xxh3;
 
-const HIDDEN: &str = ".redrill";
+pub(crate) const HIDDEN: &str = ".redrill";
 
 const DEFAULT_FOLDERS: [&str; 3] = ["redrill-out", "redrill-hunt", "redrill-verify"];
 
@@ -74,11 +74,26 @@ pub(crate) fn claim(path: &Path, new: &Path) -> io::Result<()> {
     fs::write(hashes_of(path), hashes)
 }
 
-/// Removes a file that an earlier result has left, if it is ours.
-pub(crate) fn remove(path: &Path) {
-    if path.is_file() && hash(path).and_then(|old| give_up(path, &old)).is_ok() {
-        let _ = fs::remove_file(path).and_then(|()| fs::remove_file(hashes_of(path)));
-    }
+/// What its hash says about a file.
+pub(crate) enum Origin {
+    Ours,
+    Changed,
+    /// It has no hash.
+    Foreign,
+}
+
+pub(crate) fn origin(path: &Path) -> io::Result<Origin> {
+    Ok(match fs::read_to_string(hashes_of(path)) {
+        Ok(ours) if ours.contains(&hash(path)?) => Origin::Ours,
+        Ok(_) => Origin::Changed,
+        Err(_) => Origin::Foreign,
+    })
+}
+
+/// Removes a file and its hash.
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
+    fs::remove_file(path)?;
+    fs::remove_file(hashes_of(path))
 }
 
 fn give_up(path: &Path, hash: &str) -> io::Result<()> {
@@ -109,7 +124,7 @@ fn is_of_old_release(path: &Path) -> bool {
     path.ancestors().skip(1).take(DEPTH).any(|folder| {
         let has_sign = |sign: &Sign| {
             let file = folder.join(sign.name);
-            let old = if hashes_of(&file).exists() {
+            let old = if hashes_of(&file).exists() || !file.exists() {
                 copy_of(&file)
             } else {
                 file

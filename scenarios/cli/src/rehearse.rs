@@ -21,7 +21,7 @@ use redrill::sim::scenario::passwords::shown_override;
 
 use super::import::{Import, SourceArguments};
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, interrupt, kubernetes, output, own_files, scripts, secrets};
+use super::{Exit, Format, files, interrupt, kubernetes, one_result, output, scripts, secrets};
 use crate::exit::OrExit;
 use crate::output::ViewArguments;
 use crate::sweep::Seeds;
@@ -91,20 +91,43 @@ enum RehearsalFormat {
 
 pub(crate) fn rehearse(arguments: &RehearseArguments) -> Result<Exit, Exit> {
     let _lock = files::lock_folder(&arguments.out);
-    let (finished, import) = run(arguments).inspect_err(|_| {
+    let (mut finished, import) = run(arguments).inspect_err(|_| {
         if matches!(arguments.format, RehearsalFormat::Prometheus) {
             output::result(&Rehearsal::prometheus_without_runs(now_s()));
         }
     })?;
-    let rehearsal = &finished.rehearsal;
     let now_s = now_s();
     let written = write(arguments, &finished, now_s)
         .map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
+    let rehearsal = &mut finished.rehearsal;
+    drop_unwritten_files(rehearsal, &arguments.out);
     let printed = print(arguments, rehearsal, import, now_s);
     if rehearsal.is_interrupted {
         output::message("interrupted: these are the results so far");
     }
     Ok(written.max(printed).max(Exit::of(rehearsal.outcome())))
+}
+
+/// Other files can be there, such as an edited `plan.sh` that was for another state of the cluster.
+fn drop_unwritten_files(rehearsal: &mut Rehearsal, folder: &Path) {
+    let is_missing = |name: &str| !one_result::has_written(&folder.join(name));
+    if let Some(plan) = &mut rehearsal.plan {
+        plan.check_command.take_if(|_| is_missing(PLAN_SCRIPT));
+    }
+    for emergency in &mut rehearsal.on_the_day {
+        emergency
+            .file
+            .take_if(|file| !one_result::has_written(file));
+    }
+    let with_plan = rehearsal
+        .plan
+        .iter_mut()
+        .flat_map(|plan| &mut plan.failures);
+    for failure in rehearsal.failures.iter_mut().chain(with_plan) {
+        for runs in std::iter::once(&mut failure.result).chain(&mut failure.with_plan) {
+            runs.report.take_if(|name| is_missing(name));
+        }
+    }
 }
 
 fn now_s() -> u64 {
@@ -244,10 +267,9 @@ fn write(arguments: &RehearseArguments, finished: &Finished, now_s: u64) -> Resu
     let words: Vec<_> = std::iter::once("redrill".to_owned()).chain(words).collect();
     let command = command_line(&words);
     let write = |name: &str, text: &str| files::write_text(&arguments.out.join(name), text);
-    // Without a plan, remove the script that an earlier rehearsal left.
-    match rehearsal.script() {
-        Some(script) => files::write_script(&arguments.out.join(PLAN_SCRIPT), &script)?,
-        None => own_files::remove(&arguments.out.join(PLAN_SCRIPT)),
+    one_result::begin(&arguments.out);
+    if let Some(script) = rehearsal.script() {
+        files::write_script(&arguments.out.join(PLAN_SCRIPT), &script)?;
     }
     scripts::write_numbered(&arguments.out, SCRIPT_STEM, &finished.scripts)?;
     finished
@@ -272,14 +294,13 @@ fn print(
         RehearsalFormat::Human => {
             let mut screen = rehearsal.screen(arguments.view.details);
             screen.details.extend(import.and_then(|import| import.pods));
-            let file = |kind, name| WrittenFile {
-                kind,
-                path: arguments.out.join(name).display().to_string(),
-            };
-            screen
-                .files
-                .extend(rehearsal.script().map(|_| file("plan", PLAN_SCRIPT)));
-            screen.files.push(file("report", "report.html"));
+            for (kind, name) in [("plan", PLAN_SCRIPT), ("report", "report.html")] {
+                let path = arguments.out.join(name);
+                if one_result::has_written(&path) {
+                    let path = path.display().to_string();
+                    screen.files.push(WrittenFile { kind, path });
+                }
+            }
             arguments.view.print(&screen);
             Exit::Pass
         }

@@ -6,7 +6,7 @@ use std::sync::{Mutex, OnceLock};
 use redrill::reports::summary::command_line;
 
 use super::output::ViewArguments;
-use super::{Exit, Format, files, human, output, saved};
+use super::{Exit, Format, files, human, one_result, output, saved};
 use crate::exit::OrExit;
 use crate::why::{Explained, Why};
 
@@ -43,6 +43,7 @@ pub(crate) fn replay(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     let outcome = saved::replay(&arguments.log, &trace, &command, &|run| {
         story.get_or_init(|| run.story_of_key(arguments.story.as_ref()?));
         if let (Some(folder), Ok(mut written)) = (folder, written.lock()) {
+            one_result::begin(folder);
             *written = files::write_run(run, folder);
         }
     })

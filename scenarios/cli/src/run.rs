@@ -17,7 +17,7 @@ use redrill_node::ServerVersion;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::output::{Styled, ViewArguments};
-use super::{Exit, Format, files, human, interrupt, output};
+use super::{Exit, Format, files, human, interrupt, one_result, output};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::servers::ServerArguments;
@@ -250,7 +250,8 @@ impl RunCollector<'_> {
         if ended.summary.outcome() != DrillOutcome::Pass {
             self.count_failure(ended.summary.seed);
         }
-        if let (Some(folder), true, Some(_)) = (self.folder, self.is_single, ended.trace) {
+        if let (Some(folder), true) = (self.folder, self.is_single) {
+            one_result::begin(folder);
             self.collect_error(files::write_run(ended, folder));
         }
         if let (Some(path), Some(trace)) = (self.perfetto, ended.trace) {
@@ -303,6 +304,7 @@ impl RunCollector<'_> {
         self.progress.reset();
         self.progress.set_length(seeds.len() as u64);
         self.progress.set_message("writing reports");
+        one_result::begin(folder);
         let command = drill.command();
         if worst.is_none() {
             self.collect_error(files::write_runs(summary, None, &command, folder));

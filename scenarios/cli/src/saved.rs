@@ -66,6 +66,7 @@ pub(crate) fn replay(
 /// A message that names the file.
 pub(crate) fn log(path: &Path) -> Result<Trace, String> {
     let path = find(path, &["events.ndjson", "events.ndjson.gz"])?;
+    crate::one_result::add_input(&path);
     let read = |path: &Path| {
         let cannot_open = |source| TraceError::Io { line: 0, source };
         let file = File::open(path).map_err(cannot_open)?;

@@ -4,25 +4,22 @@ use std::path::{Path, PathBuf};
 
 use redrill::internal::{Examined, Scripts};
 
-use crate::{files, output, own_files};
+use crate::{files, one_result, output};
 
 /// For the commands that have no folder of their own.
 pub(crate) const REPAIR_FOLDER: &str = "redrill-out/repair";
 
-/// Writes `STEM-1.sh` and so on, and removes those with higher numbers, which were for an earlier state of the cluster.
+/// Writes `STEM-1.sh` and so on.
 pub(crate) fn write_numbered(
     folder: &Path,
     stem: &str,
     scripts: &[impl AsRef<str>],
 ) -> Result<Vec<PathBuf>, String> {
-    let mut paths = (1..).map(|number: usize| folder.join(format!("{stem}-{number}.sh")));
-    let written: Vec<_> = paths.by_ref().take(scripts.len()).collect();
+    let path = |number| folder.join(format!("{stem}-{number}.sh"));
+    let written: Vec<_> = (1..=scripts.len()).map(path).collect();
     for (path, script) in written.iter().zip(scripts) {
         files::write_script(path, script.as_ref())?;
     }
-    paths
-        .take_while(|stale| stale.exists())
-        .for_each(|stale| own_files::remove(&stale));
     Ok(written)
 }
 
@@ -30,6 +27,11 @@ const LOOK_SCRIPT: &str = "look.sh";
 
 /// The diagnosis is worth more than an error, so a folder that cannot be written is replaced by a temporary one.
 pub(crate) fn write_repairs(examined: &Examined, folder: &Path) -> Scripts {
+    // The files of the nodes can change during an outage, and then the operator must look at them again.
+    if examined.diagnosis.outage.is_some() {
+        one_result::add_input(&folder.join(LOOK_SCRIPT));
+    }
+    one_result::begin(folder);
     let written = write_into(examined, folder).or_else(|error| {
         let other = tempfile::TempDir::with_prefix("redrill-").map_err(|_| error)?;
         write_into(examined, &other.keep())

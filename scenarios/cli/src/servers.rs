@@ -6,7 +6,7 @@ use redrill::reports::summary::command_line;
 use redrill::{InvalidDrill, RealServers};
 
 use super::output::ClientOptions;
-use super::{Exit, output};
+use super::{Exit, one_result, output};
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct ServerArguments {
@@ -36,6 +36,7 @@ impl ServerArguments {
             output::invalid_drill(&bad);
             Exit::Usage
         })?;
+        servers.client_files().for_each(one_result::add_input);
         if !clients.is_empty() {
             output::show_on_terminal(client_options(&servers, clients));
         }

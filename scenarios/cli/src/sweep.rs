@@ -18,7 +18,7 @@ use redrill::sweep::{Finished, Journal, Options, Search, Sweep, SweepError};
 use redrill::{RealServers, Shard};
 
 use super::output::Styled;
-use super::{Exit, Format, files, interrupt, output, trials};
+use super::{Exit, Format, files, interrupt, one_result, output, trials};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::files::SweepJson;
@@ -452,6 +452,7 @@ fn write(
     references: &[ReferencePoint],
     folder: &Path,
 ) -> Exit {
+    one_result::begin(folder);
     let written = files::write_sweep(swept, folder)
         .and_then(|()| files::write_charts(swept, references, &command_line(command), folder));
     match written {

@@ -14,7 +14,7 @@ use redrill::reports::theme::Theme;
 use redrill::sweep::SweepError;
 
 use super::output::Styled;
-use super::{Exit, Format, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, one_result, output};
 
 pub(crate) const SEARCH_FILE: &str = "search.json";
 pub(crate) const TUNING_FILE: &str = "tuning.json";
@@ -81,6 +81,7 @@ pub(crate) fn report(result: Charted<'_>, view: &View<'_>) -> Exit {
         Ok(json) => json,
         Err(error) => return Exit::Usage.because(error),
     };
+    one_result::begin(view.folder);
     let written = files::write_json(&view.folder.join(file), &json)
         .and_then(|()| write_page(result, &brief, file, view));
     let exit = Exit::of(brief.outcome());

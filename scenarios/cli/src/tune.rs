@@ -135,6 +135,7 @@ pub(crate) fn tune(arguments: &TuneArguments) -> Result<Exit, Exit> {
     }
     let _lock = files::lock_folder(&folder);
     let tuned = trials::run(&folder, |watch| tuner.run(watch))?;
+    crate::one_result::begin(&folder);
     for (name, text) in tuner.files() {
         files::write_text(&folder.join("drills").join(name), &text).or_exit(Exit::Usage)?;
     }

@@ -62,7 +62,7 @@ pub(crate) fn lab_command(
         let log = folders
             .map(|folder| folder.join("events.ndjson"))
             .into_iter()
-            .find(|log| log.exists())?;
+            .find(|log| crate::one_result::has_written(log))?;
         words.push(log.display().to_string());
     }
     Some(command_line(&words))

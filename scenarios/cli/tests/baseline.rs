@@ -59,3 +59,13 @@ fn a_baseline_of_other_drills_is_refused() {
     assert_eq!(done.code, 2, "{}", done.out);
     assert!(done.err.contains("is about other drills"), "{}", done.err);
 }
+
+#[test]
+fn the_baseline_may_be_the_last_result_in_the_folder_of_the_hunt() {
+    let folder = tempfile::tempdir().unwrap();
+    assert_eq!(hunt(folder.path(), DRILL, "").code, 0);
+    let options = "--baseline redrill-hunt/hunt.json --follow-up 1ms";
+    let done = hunt(folder.path(), &format!("{BUG}{DRILL}"), options);
+    // The drills differ. A hunt that was compared with itself would pass.
+    assert!(done.err.contains("is about other drills"), "{}", done.err);
+}

@@ -10,6 +10,7 @@
 mod advice;
 mod baseline;
 mod broken_now;
+mod client_commands;
 mod command_line;
 mod diagnostics;
 mod docs;
@@ -23,6 +24,7 @@ mod kubernetes;
 mod library;
 mod looks;
 mod misplaced_passwords;
+mod one_result;
 mod passwords;
 mod pastes;
 mod plans;

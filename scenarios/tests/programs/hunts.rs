@@ -308,7 +308,7 @@ fn with_heartbeats(kinds: usize) -> Drill {
 fn hunt_all_pairs(drill: Drill) -> ProgramHunted {
     let wants_more = |found: &ProgramHunted| found.hunted.runs == 0 || found.lacks_pairs();
     ProgramHunt::new(drill)
-        .search(&mut (0..), &[], &|| false, &wants_more)
+        .search(&mut (0..), &[], &|| false, &wants_more, &|_| ())
         .unwrap()
 }
 
@@ -359,7 +359,7 @@ fn a_kind_that_only_seed_0_sends_gets_its_faults_with_that_seed_in_any_part_of_a
         }
     });
     let found = ProgramHunt::new(shop)
-        .search(&mut (15..16), &[], &|| false, &|_| true)
+        .search(&mut (15..16), &[], &|| false, &|_| true, &|_| ())
         .unwrap();
     assert!(found.to_string().contains("booked twice"), "{found}");
     assert_eq!(HuntReport::of_programs(&found).seed_of_drill(15), 0);

@@ -21,6 +21,8 @@ use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
 use redrill::sim::scenario::{AnyMeasure, Measure, Statistic, Unit};
 use redrill::sim::trace::Evidence;
 
+use crate::files::REPAIR_SCRIPT;
+use crate::one_result::has_written;
 use crate::output::{Styled, ViewArguments};
 
 const ALL_STATISTICS: [Statistic; 6] = [
@@ -38,7 +40,7 @@ const QUESTION_WIDTH: usize = 20;
 #[derive(Default)]
 pub(crate) struct Context<'a> {
     pub(crate) asker: Asker<'a>,
-    /// That of the report.
+    /// That of the result. Only the files that were written are named.
     pub(crate) folder: Option<&'a Path>,
     /// The command that opens the worst run.
     pub(crate) lab: Option<String>,
@@ -61,13 +63,20 @@ pub(crate) fn summary(summary: &Summary, context: &Context<'_>, view: View) -> S
     {
         answer.add_line(Label::Lab, command.clone());
     }
-    let report = context
-        .folder
-        .map(|folder| folder.join("report.html").display().to_string());
+    let folder_with = |name| {
+        context
+            .folder
+            .filter(|folder| has_written(&folder.join(name)))
+    };
+    let report =
+        folder_with("report.html").map(|folder| folder.join("report.html").display().to_string());
     match (report, view.details) {
         (Some(report), true) => answer.add_line(Label::Report, report),
         (Some(report), false) => {
             answer.add_line(Label::Report, format!("{report}, or add --details"))
+        }
+        (None, false) if context.folder.is_some() => {
+            answer.add_line(Label::More, "Add --details.".to_owned());
         }
         (None, false) => answer.add_line(
             Label::More,
@@ -82,7 +91,7 @@ pub(crate) fn summary(summary: &Summary, context: &Context<'_>, view: View) -> S
     page.head(summary);
     page.text += answer.text().trim_end();
     page.text.push('\n');
-    page.repair(summary, context.folder);
+    page.repair(summary, folder_with(REPAIR_SCRIPT));
     if view.details {
         page.details(summary);
     }

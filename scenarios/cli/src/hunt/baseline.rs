@@ -115,7 +115,7 @@ fn run(
     let out = arguments.out.join("baseline");
     // If the other build fails, we must not read the result of an earlier hunt.
     let result = out.join("hunt.json");
-    crate::own_files::remove(&result);
+    crate::one_result::begin(&out);
     if result.exists() {
         return Err(format!(
             "{} is in the way. Move it, or choose another --out",

@@ -10,7 +10,7 @@ use super::repeat;
 use crate::files;
 
 pub(super) struct Example {
-    path: PathBuf,
+    pub(super) path: PathBuf,
     /// It runs the file.
     pub(super) command: String,
     case: Case,

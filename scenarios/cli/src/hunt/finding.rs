@@ -10,7 +10,7 @@ use redrill::sim::WorldKind;
 
 use super::HuntArguments;
 use super::budget::Budget;
-use super::{file_name, repeat};
+use super::{file_name, repeat_if_saved};
 use crate::files;
 
 /// Most drills that are tried to make one smaller.
@@ -121,22 +121,25 @@ impl Finding {
         for note in &self.notes {
             let _ = writeln!(text, "{}", line(format!("  {note}")));
         }
-        let command = self.command(folder);
-        let _ = writeln!(text, "  {command}");
-        text
+        text + &self.command_as_line(folder)
     }
 
     /// Its drill has the story.
     pub(super) fn brief(&self, folder: &Path) -> String {
         format!(
-            "\n{}\n  {}\n",
+            "\n{}\n{}",
             wrapped(&self.shrunk.alarm.to_string(), TERMINAL_WIDTH),
-            self.command(folder)
+            self.command_as_line(folder)
         )
     }
 
-    fn command(&self, folder: &Path) -> String {
-        repeat(
+    fn command_as_line(&self, folder: &Path) -> String {
+        let command = self.command(folder);
+        command.map_or_else(String::new, |command| format!("  {command}\n"))
+    }
+
+    fn command(&self, folder: &Path) -> Option<String> {
+        repeat_if_saved(
             &self.file(folder),
             self.shrunk.case.seed,
             self.server_arguments(),
@@ -145,7 +148,7 @@ impl Finding {
 
     pub(super) fn json(&self, folder: &Path) -> serde_json::Value {
         let alarm = &self.shrunk.alarm;
-        serde_json::json!({"alarm": alarm, "story": alarm.story, "seeds": self.seeds, "repeat": self.command(folder)})
+        serde_json::json!({"alarm": alarm, "story": alarm.story, "seeds": self.seeds, "repeat": self.command(folder).unwrap_or_default()})
     }
 
     pub(super) fn save(&self, arguments: &HuntArguments) -> Result<(), String> {

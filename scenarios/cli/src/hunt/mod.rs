@@ -1,5 +1,6 @@
 //! `redrill hunt`: searches for broken invariants with random drills.
 
+use std::cell::RefCell;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -17,7 +18,7 @@ use self::page::{how_to_accept, main_reasons, verdict};
 use self::real::RealSearch;
 use self::search::Search;
 use super::servers::ServerArguments;
-use super::{Exit, Format, files, interrupt, output};
+use super::{Exit, Format, files, interrupt, one_result, output};
 use crate::cluster::{ClusterArguments, Wanted};
 use crate::completions::DrillPath;
 use crate::exit::OrExit;
@@ -93,6 +94,7 @@ pub(crate) struct HuntArguments {
 
 mod baseline;
 mod budget;
+mod early;
 mod examples;
 mod finding;
 mod page;
@@ -146,6 +148,7 @@ fn try_hunt(arguments: &HuntArguments) -> Result<Exit, Exit> {
         arguments,
         shard,
         stop: &stop,
+        early_drills: RefCell::default(),
     };
     match arguments.client.is_empty() {
         true => in_cluster(&search, &regressions),
@@ -173,6 +176,7 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         let drills = counted(hunt.inherited() as u64, "drill");
         output::message(&format!("the corpus has {drills} for this hunt"));
     }
+    let _lock = search.take_folder()?;
     let (mut report, compared, mut news) = match hunt.real().cloned() {
         None => in_built_in_nodes(search, &mut hunt, regressions)?,
         Some(new) => {
@@ -197,6 +201,11 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
     } else {
         outcome
     };
+    // Such a drill may have another name now, or its alarm may have an excuse.
+    for drill in search.early_drills.take() {
+        one_result::take_back(&drill.file);
+    }
+    let errors = save(arguments, &hunt, &report, &news);
     let page = page::body(arguments, &report, &compared, &news) + &verdict(shown);
     let found = news
         .iter()
@@ -208,7 +217,6 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         report: &report,
     }
     .print(arguments.format, &page);
-    let errors = save(arguments, &hunt, &report, &news);
     errors.iter().for_each(|error| output::error(error));
     let saved = errors.first().map_or(Exit::Pass, |_| Exit::Usage);
     let exit = Exit::of(outcome).max(saved).max(printed);
@@ -258,6 +266,10 @@ fn in_built_in_nodes(
 
 /// The next steps can take minutes, and a second Ctrl-C must not lose the seeds. The last save reports errors.
 fn save_early(report: &HuntReport, folder: &Path) {
+    // As the baseline, this report would excuse each of its own alarms.
+    if one_result::is_input(&folder.join("hunt.json")) {
+        return;
+    }
     let report = HuntReport {
         interrupted: true,
         ..report.clone()
@@ -286,7 +298,6 @@ fn save(
     report: &HuntReport,
     news: &[Finding],
 ) -> Vec<String> {
-    let _lock = files::lock_folder(&arguments.out);
     let mut errors = Vec::from_iter(save_report(report, &arguments.out).err());
     let examples = examples::all(hunt, report, &arguments.out);
     errors.extend(examples.iter().filter_map(|example| example.save().err()));
@@ -304,6 +315,11 @@ pub(super) fn save_report(report: &HuntReport, folder: &Path) -> Result<(), Stri
 
 fn file_name(kind: AlarmKind, seed: u64) -> String {
     format!("{}-{seed}.toml", kind.code().to_lowercase())
+}
+
+/// [`repeat`], if this hunt could save the drill.
+fn repeat_if_saved(file: &Path, seed: u64, servers: &[String]) -> Option<String> {
+    one_result::has_written(file).then(|| repeat(file, seed, servers))
 }
 
 /// The command that runs a saved drill.

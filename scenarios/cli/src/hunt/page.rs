@@ -13,6 +13,7 @@ use tiny_sort::stable::sort_by_key;
 use super::examples::{known_bugs, known_file, still_broken};
 use super::finding::Finding;
 use super::{HuntArguments, file_name, real, repeat};
+use crate::one_result::has_written;
 use crate::{Exit, Format, output};
 
 /// `hunt.json`, with what only the page adds to it.
@@ -55,7 +56,8 @@ pub(super) fn body(
     news: &[Finding],
 ) -> String {
     let mut page = summary(report, arguments.details);
-    for example in still_broken(report, &arguments.out) {
+    for example in still_broken(report, &arguments.out).filter(|example| has_written(&example.path))
+    {
         page.extend(["  ", &example.command, "\n"]);
     }
     page += compared;
@@ -77,7 +79,9 @@ pub(super) fn body(
     if !news.is_empty() || !report.still_broken.is_empty() {
         page += &how_to_accept(arguments);
     }
-    let known = known_findings(report, &|name| Some(arguments.out.join(name)));
+    let known = known_findings(report, &|name| {
+        Some(arguments.out.join(name)).filter(|file| has_written(file))
+    });
     with_rest(
         page,
         report,

@@ -6,12 +6,17 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use redrill::hunt::{self, AlarmKind, HuntReport, ProgramFailure, ProgramHunt, ProgramHunted};
+use redrill::hunt::{
+    self, AlarmKind, HuntReport, ProgramFailure, ProgramHunt, ProgramHunted, Shrunk,
+};
 use redrill::reports::summary::DrillOutcome;
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::search::{Search, progress};
-use super::{HuntJson, file_name, how_to_accept, main_reasons, repeat, save_report, verdict};
+use super::{
+    HuntJson, early, file_name, how_to_accept, main_reasons, repeat, repeat_if_saved, save_report,
+    verdict,
+};
 use crate::exit::OrExit;
 use crate::{Exit, files, output};
 
@@ -27,7 +32,8 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
     ))?;
     let (nodes, builds) = (drill.scenario().nodes_in_words(), drill.scenario().builds());
     let hunt = ProgramHunt::new(drill.jobs(crate::threads(arguments.jobs)));
-    let found = search_and_shrink(search, &hunt, regressions)?;
+    let _lock = search.take_folder()?;
+    let found = search_and_shrink(search, &hunt, regressions, &server_arguments)?;
     let report = HuntReport {
         took_s: began.elapsed().as_secs_f64(),
         parts: search.shard.part(search.seeds(1)).into_iter().collect(),
@@ -37,7 +43,6 @@ pub(super) fn hunt(search: &Search<'_>, regressions: &[hunt::Regression]) -> Res
         client_hashes,
         ..HuntReport::of_programs(&found)
     };
-    let _lock = files::lock_folder(&arguments.out);
 
     let mut errors = Vec::from_iter(save_report(&report, &arguments.out).err());
     let mut regression_files = super::examples::regression_files();
@@ -81,6 +86,7 @@ fn search_and_shrink(
     search: &Search<'_>,
     hunt: &ProgramHunt,
     regressions: &[hunt::Regression],
+    servers: &[String],
 ) -> Result<ProgramHunted, Exit> {
     let arguments = search.arguments;
     let progress = progress();
@@ -93,12 +99,23 @@ fn search_and_shrink(
             || began.elapsed() < arguments.time()
             || covers_all && found.lacks_pairs()
     };
+    let keep = |failure: &ProgramFailure| {
+        let Shrunk { alarm, case, .. } = &failure.shrunk;
+        progress.suspend(|| match failure.number {
+            Some(number) => {
+                let file = arguments.out.join(file_name(AlarmKind::Program, number));
+                early::keep(alarm, case, &file, servers);
+            }
+            None => early::print_regression(alarm),
+        });
+    };
     let numbers = search.shard.seeds(search.seeds(1));
     let found = hunt.search(
         &mut numbers.inspect(|_| progress.inc(1)),
         regressions,
         &|| search.is_stopped(),
         &wants_more,
+        &keep,
     );
     progress.finish_and_clear();
     let mut found = found.or_exit(Exit::NothingRan)?;
@@ -113,13 +130,7 @@ fn search_and_shrink(
 /// Writes the drill, and returns the line that repeats it.
 fn save(failure: &ProgramFailure, file: &Path, servers: &[String]) -> Result<String, String> {
     let case = &failure.shrunk.case;
-    let head = wrapped(&failure.shrunk.alarm.words, 98).replace('\n', "\n# ");
-    let text = format!(
-        "# {head}\n# It needs --seed {}.\n\n{}",
-        case.seed,
-        case.text()
-    );
-    files::write_text(file, &text)?;
+    files::write_text(file, &early::drill_text(&failure.shrunk.alarm, case))?;
     Ok(format!("repeat  {}\n", repeat(file, case.seed, servers)))
 }
 
@@ -178,11 +189,9 @@ fn inconclusive(
         if let Some(case) = found.inconclusive.get(&reason.first_seed) {
             let file = out.join(format!("inconclusive-{}.toml", reason.first_seed));
             errors.extend(files::write_text(&file, &case.text()).err());
-            let _ = writeln!(
-                lines,
-                "  {}",
-                repeat(&file, case.seed, &report.server_arguments)
-            );
+            if let Some(command) = repeat_if_saved(&file, case.seed, &report.server_arguments) {
+                let _ = writeln!(lines, "  {command}");
+            }
         }
     }
     lines

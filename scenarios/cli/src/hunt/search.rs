@@ -1,19 +1,22 @@
 //! Runs the random drills of a hunt, until its time or its seeds are used up, or the user interrupts.
 
+use std::cell::RefCell;
+use std::fs::File;
 use std::ops::Range;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Shard;
-use redrill::hunt::{Hunt, HuntReport, Hunted, Real, Regression};
+use redrill::hunt::{Alarm, Group, Hunt, HuntReport, Hunted, Real, Regression};
 use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::budget::Budget;
-use super::{HuntArguments, baseline};
+use super::{HuntArguments, baseline, early, file_name};
 use crate::exit::OrExit;
 use crate::sweep::Seeds;
-use crate::{Exit, output};
+use crate::{Exit, files, one_result, output};
 
 /// The search for known bugs takes this part of the time of the search for new ones.
 const RELEASED_SHARE: u32 = 5;
@@ -26,9 +29,25 @@ pub(super) struct Search<'a> {
     pub(super) arguments: &'a HuntArguments,
     pub(super) shard: Shard,
     pub(super) stop: &'a AtomicBool,
+    pub(super) early_drills: RefCell<Vec<EarlyDrill>>,
+}
+
+/// A random drill that was saved during the search.
+pub(super) struct EarlyDrill {
+    alarm: Alarm,
+    pub(super) file: PathBuf,
 }
 
 impl Search<'_> {
+    /// Checks the folder, and removes its earlier result. Other commands wait for it until the lock is dropped.
+    pub(super) fn take_folder(&self) -> Result<Option<File>, Exit> {
+        let folder = &self.arguments.out;
+        files::check_folder(folder).or_exit(Exit::Usage)?;
+        let lock = files::lock_folder(folder);
+        one_result::begin(folder);
+        Ok(lock)
+    }
+
     /// Runs the regressions. The report has only their results.
     fn repeat(
         &self,
@@ -52,6 +71,9 @@ impl Search<'_> {
                 break;
             }
             let repeated = regression.repeat(&all, real, old);
+            if let Some(failure) = &repeated.failure {
+                early::print_regression(&failure.alarm);
+            }
             let is_new = repeated
                 .failure
                 .as_ref()
@@ -82,9 +104,9 @@ impl Search<'_> {
         });
         let repeated = self.repeat(&mut own, hunt.real(), old);
         let began = Instant::now();
-        let hunted = self.run(hunt, 1)?;
+        let hunted = self.run(hunt, 1, &own)?;
         let released = released
-            .map(|it| self.run(it, RELEASED_SHARE))
+            .map(|it| self.run(it, RELEASED_SHARE, &own))
             .transpose()?;
         let mut report = HuntReport {
             took_s: began.elapsed().as_secs_f64(),
@@ -131,7 +153,7 @@ impl Search<'_> {
     }
 
     /// Runs random drills for the time or the seeds of the command, divided by `share`.
-    fn run(&self, hunt: &mut Hunt, share: u32) -> Result<Hunted, Exit> {
+    fn run(&self, hunt: &mut Hunt, share: u32, regressions: &[Regression]) -> Result<Hunted, Exit> {
         let jobs = crate::threads(self.arguments.jobs);
         let has_time = self.arguments.seeds.is_none();
         let end = has_time.then(|| Instant::now() + self.arguments.time() / share);
@@ -144,7 +166,9 @@ impl Search<'_> {
             if next.is_empty() {
                 break;
             }
-            hunted.merge(hunt.search(&next, jobs).or_exit(Exit::NothingRan)?);
+            let batch = hunt.search(&next, jobs).or_exit(Exit::NothingRan)?;
+            progress.suspend(|| self.keep_new_alarms(hunt, batch.clone(), regressions));
+            hunted.merge(batch);
             hunt.save_corpus().or_exit(Exit::Usage)?;
             progress.set_position(hunted.runs);
             let problems = counted(hunted.groups.len() as u64, "problem");
@@ -152,6 +176,30 @@ impl Search<'_> {
         }
         progress.finish_and_clear();
         Ok(hunted)
+    }
+
+    /// Those that are neither known nor accepted, and that no earlier drill has raised.
+    fn keep_new_alarms(&self, hunt: &Hunt, mut batch: Hunted, regressions: &[Regression]) {
+        batch.take_accepted(regressions, &mut Vec::new());
+        let servers = hunt.real().map_or(&[][..], |real| real.servers.arguments());
+        let mut kept = self.early_drills.borrow_mut();
+        for Group {
+            alarm,
+            seeds,
+            cause,
+        } in batch.groups
+        {
+            if cause.is_some() || kept.iter().any(|drill| drill.alarm.is_same(&alarm)) {
+                continue;
+            }
+            let name = file_name(alarm.kind, seeds[0]);
+            let mut file = self.arguments.out.join(&name);
+            if one_result::has_written(&file) {
+                file.set_file_name(format!("{}-{name}", kept.len() + 1));
+            }
+            early::keep(&alarm, &hunt.case(seeds[0]), &file, servers);
+            kept.push(EarlyDrill { alarm, file });
+        }
     }
 }
 

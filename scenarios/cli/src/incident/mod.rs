@@ -79,6 +79,9 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
             Exit::Usage.because("--cluster, --set and --seeds are for the drill of --against")
         );
     }
+    for source in &arguments.source {
+        crate::one_result::add_input(source);
+    }
     let Inputs {
         logs,
         mut known,

@@ -27,6 +27,7 @@ pub(super) fn write(
 ) -> Result<WrittenFile, String> {
     let folder = folder(arguments, incident);
     let _lock = files::lock_folder(&folder);
+    crate::one_result::begin(&folder);
     let command = if arguments.hide_addresses {
         "redrill incident --hide-addresses LOG...".to_owned()
     } else {

@@ -39,7 +39,7 @@ use self::requests::Control;
 use self::simulated::Simulated;
 use self::status::Status;
 use self::token::secret;
-use super::{Exit, files, human, output};
+use super::{Exit, files, human, one_result, output};
 
 /// The name of all clients outside of the simulation together.
 const CLIENT: &str = "outside";
@@ -177,6 +177,7 @@ fn run_and_report(
     let outcome = run(&control.drill, &repeat, &|run| {
         if let Some(folder) = folder {
             lock.get_or_init(|| files::lock_folder(folder));
+            one_result::begin(folder);
             let written = files::write_run(run, folder);
             errors
                 .lock()
@@ -186,6 +187,10 @@ fn run_and_report(
     });
     let summary = outcome.map_err(|error| error.to_string())?.summary;
     let mut errors = errors.into_inner().unwrap_or_else(PoisonError::into_inner);
+    if let Some(folder) = folder {
+        errors.extend(files::write_summary(&summary, folder).err());
+        errors.extend(files::write_text(&repeat, &control.status.borrow().drill()).err());
+    }
     output::styled_message(|style| {
         // The user cannot repeat a live session to see more.
         let view = View {
@@ -200,9 +205,7 @@ fn run_and_report(
             .trim_end()
             .to_owned()
     });
-    if let Some(folder) = folder {
-        errors.extend(files::write_summary(&summary, folder).err());
-        errors.extend(files::write_text(&repeat, &control.status.borrow().drill()).err());
+    if one_result::has_written(&repeat) {
         output::message(&format!("drill   {}", repeat.display()));
     }
     errors.iter().for_each(|error| output::error(error));

@@ -180,10 +180,11 @@ fn compare(
         differences: &differences,
         diagnostics: answer.diagnostics(),
     };
-    let written = arguments
-        .out
-        .iter()
-        .try_for_each(|folder| files::write_json(&folder.join("upgrade.json"), &report));
+    let written = arguments.out.iter().try_for_each(|folder| {
+        let _lock = files::lock_folder(folder);
+        crate::one_result::begin(folder);
+        files::write_json(&folder.join("upgrade.json"), &report)
+    });
     let written = written.map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
     if arguments.format == Format::Human {
         let mut screen = Screen::new(answer);

@@ -58,6 +58,7 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
         Ok(found) => found,
         Err(error) => return Exit::NothingRan.because(error),
     };
+    crate::one_result::begin(&arguments.out);
     let mut saved = Exit::Pass;
     let mut shrunk = BTreeSet::new();
     for (seed, mut differing) in found {

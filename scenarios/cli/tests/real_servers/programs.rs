@@ -311,7 +311,7 @@ while time.sleep(0.05) is None:
         printed.contains(first) && !printed.contains("No operation"),
         "{printed}"
     );
-    assert_eq!(drill.read("o/logs/program.log"), "");
+    assert!(!drill.0.path().join("o/logs/program.log").exists());
 }
 
 #[test]

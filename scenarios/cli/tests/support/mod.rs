@@ -3,8 +3,9 @@
 pub(crate) mod installed;
 pub(crate) mod served;
 
-use std::path::Path;
-use std::process::Command;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
 /// Exit code and output of a command.
 pub(crate) struct Done {
@@ -35,6 +36,38 @@ pub(crate) fn redrill(folder: &Path, arguments: &[&str]) -> Done {
         out: String::from_utf8(output.stdout).unwrap(),
         err: String::from_utf8(output.stderr).unwrap(),
     }
+}
+
+/// All files below a folder, also the hidden ones, in the order of their paths.
+pub(crate) fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in folder.read_dir().unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            files.extend(files_below(&path));
+        } else {
+            files.push(path);
+        }
+    }
+    files.sort();
+    files
+}
+
+/// Starts a command, and kills it when it has printed a message with these words. Returns that line.
+pub(crate) fn kill_at_message(folder: &Path, arguments: &[&str], words: &str) -> String {
+    let mut child = Command::new(env!("CARGO_BIN_EXE_redrill"))
+        .args(arguments)
+        .current_dir(folder)
+        // A killed command leaves its temporary folders.
+        .env("TMPDIR", folder)
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+    let line = lines.find_map(|line| line.ok().filter(|line| line.contains(words)));
+    child.kill().unwrap();
+    child.wait().unwrap();
+    line.expect(words)
 }
 
 /// Without the breaks and indents of a terminal.

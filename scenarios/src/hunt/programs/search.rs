@@ -66,7 +66,13 @@ impl Drill {
     ) -> Result<ProgramHunted, ProgramHuntError> {
         let (hunt, file) = (ProgramHunt::new(self.clone()), regressions.as_ref());
         let regressions = regressions::read(file)?;
-        let mut found = hunt.search(&mut (0..drills), &regressions, &|| false, &|_| true)?;
+        let mut found = hunt.search(
+            &mut (0..drills),
+            &regressions,
+            &|| false,
+            &|_| true,
+            &|_| (),
+        )?;
         for failure in &mut found.failures {
             hunt.shrink(failure, &|| false);
             hunt.keep(failure, file)?;
@@ -88,7 +94,7 @@ impl Drill {
 
 impl ProgramHunt {
     /// Runs the drills with these ascending numbers, as long as `wants_more` is true for the result so far. The same drills
-    /// give the same result on any number of threads. Its failures are not shrunk yet.
+    /// give the same result on any number of threads. Its failures are not shrunk yet, and `on_failure` gets each at once.
     ///
     /// # Errors
     /// [`ProgramHuntError`] if the drill of the hunt cannot run.
@@ -98,6 +104,7 @@ impl ProgramHunt {
         regressions: &[Regression],
         is_stopped: &dyn Fn() -> bool,
         wants_more: &dyn Fn(&ProgramHunted) -> bool,
+        on_failure: &dyn Fn(&ProgramFailure),
     ) -> Result<ProgramHunted, ProgramHuntError> {
         if self.programs().is_empty() {
             return Err(ProgramHuntError::NoProgram);
@@ -105,7 +112,7 @@ impl ProgramHunt {
         self.drill
             .check_client_names()
             .map_err(|error| ProgramHuntError::Run(error.to_string()))?;
-        let mut search = Search::new(self, regressions);
+        let mut search = Search::new(self, regressions, on_failure);
         for index in (0..search.regressions.len()).take_while(|_| !is_stopped()) {
             search.repeat(index);
         }
@@ -196,10 +203,15 @@ struct Search<'a> {
     /// Those for the programs of the hunt.
     regressions: Vec<Regression>,
     found: ProgramHunted,
+    on_failure: &'a dyn Fn(&ProgramFailure),
 }
 
 impl<'a> Search<'a> {
-    fn new(hunt: &'a ProgramHunt, regressions: &[Regression]) -> Self {
+    fn new(
+        hunt: &'a ProgramHunt,
+        regressions: &[Regression],
+        on_failure: &'a dyn Fn(&ProgramFailure),
+    ) -> Self {
         let programs = hunt.programs();
         let own = regressions
             .iter()
@@ -208,6 +220,7 @@ impl<'a> Search<'a> {
             hunt,
             regressions: own.cloned().collect(),
             found: ProgramHunted::new(hunt.drill.scenario()),
+            on_failure,
         };
         let others = regressions.iter().map(|regression| &regression.programs);
         let others =
@@ -344,6 +357,7 @@ impl<'a> Search<'a> {
         if !earlier.any(|earlier| earlier.shrunk.alarm.is_same(alarm) && applies(earlier.fault)) {
             failure.number = number;
             failure.fault = faults.first().copied();
+            (self.on_failure)(&failure);
             self.found.add_failure(failure);
         }
         false
