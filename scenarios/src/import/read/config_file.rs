@@ -152,6 +152,11 @@ pub(crate) fn reply(text: &str) -> Option<Vec<(String, String)>> {
     let mut pairs = Vec::new();
     let mut lines = text.lines().map(without_prefix).peekable();
     while let Some(line) = lines.next() {
+        // An entry of `SLOWLOG GET` begins with numbers. Its command can be an old `CONFIG SET`.
+        if is_integer(line) && lines.peek().is_some_and(|next| is_integer(next)) {
+            lines.find(|word| is_client(word));
+            continue;
+        }
         let (name, value) = match line.split_once(" => ") {
             Some((name, value)) => (unquoted(name), Some(value)),
             None => (unquoted(line), None),
@@ -169,6 +174,20 @@ pub(crate) fn reply(text: &str) -> Option<Vec<(String, String)>> {
     }
     let directives = text.lines().filter(|line| is_directive_line(line));
     (pairs.len() > directives.count()).then_some(pairs)
+}
+
+fn is_integer(line: &str) -> bool {
+    let digits = line.trim_start_matches("(integer) ");
+    digits.parse::<u64>().is_ok()
+}
+
+/// The address in an entry of `SLOWLOG GET`. A command of a script has none.
+fn is_client(line: &str) -> bool {
+    let word = unquoted(line);
+    word.is_empty()
+        || word
+            .rsplit_once(':')
+            .is_some_and(|(_, port)| is_integer(port))
 }
 
 fn json_reply(text: &str) -> Option<Vec<(String, String)>> {
