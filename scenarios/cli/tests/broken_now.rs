@@ -358,3 +358,20 @@ fn further_files_of_a_stopped_cluster_do_not_remove_the_warning_to_start_none() 
         assert!(!out.contains("a quorum"), "{inputs:?}: {out}");
     }
 }
+
+#[test]
+fn blocked_clients_are_not_ok_unless_the_master_rules_out_a_pause() {
+    for (fields, verdict) in [
+        ("blocked_clients:3", "UNKNOWN"),
+        ("blocked_clients:0", "OK"),
+        ("blocked_clients:3\npaused_actions:none", "OK"),
+    ] {
+        let info = format!("10.9.8.1:6379> INFO\nrole:master\n{fields}\n");
+        let out = incident(
+            &tempfile::tempdir().unwrap(),
+            &(list("master") + &info),
+            &[],
+        );
+        assert!(out.starts_with(verdict), "{fields}: {out}");
+    }
+}

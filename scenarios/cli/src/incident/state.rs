@@ -44,6 +44,7 @@ pub(super) fn add<'a>(
     add_checked(whole, &mut present, found);
     if !has_logs {
         add_headline(cluster, whole.is_some(), &present, found);
+        found.is_unknown |= whole.is_some_and(|whole| whole.checked.may_be_paused);
     }
     let (mut names, nodes) = diagnosis
         .map(|diagnosis| (diagnosis.real_names.clone(), diagnosis.nodes.clone()))

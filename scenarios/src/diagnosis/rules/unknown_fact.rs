@@ -21,6 +21,8 @@ pub struct Checked {
     pub sentence: Option<String>,
     /// What is not known. Its title is a sentence too.
     pub gap: Option<Diagnostic>,
+    /// Clients of a master are blocked, and nothing shows whether that is a pause of all writes.
+    pub may_be_paused: bool,
 }
 
 /// `has_signs` says that some reply warns of refusals.
@@ -31,13 +33,17 @@ pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
     let mut disagreements = imported.disagreements.iter();
     let are_all_known = disagreements.all(|found| found.mistake != Mistake::Unknown);
     let has_heirs = are_all_known && owners().all(|master| state.is_protected(master));
+    let mut replies = imported.known.answers.values();
+    let may_be_paused = replies.any(|answers| answers.is_master() && answers.may_be_paused());
     let facts = [
         (
             state.quorum().is_ok_and(Quorum::is_met),
             "the masters have a quorum",
         ),
         (
-            !has_signs && owners().all(|master| state.writes(master) == Ok(Ok(()))),
+            !has_signs
+                && !may_be_paused
+                && owners().all(|master| state.writes(master) == Ok(Ok(()))),
             "none shows a reason to refuse writes",
         ),
         (has_heirs, "each has a replica that can take over"),
@@ -52,11 +58,12 @@ pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
         .collect();
     Checked {
         sentence: (!facts.is_empty()).then(|| format!("Checked: {}.", facts.join("; "))),
-        gap: gap(imported),
+        gap: gap(imported, may_be_paused),
+        may_be_paused,
     }
 }
 
-fn gap(imported: &Imported<'_>) -> Option<Diagnostic> {
+fn gap(imported: &Imported<'_>, may_be_paused: bool) -> Option<Diagnostic> {
     let state = &imported.state;
     let each = state.owners().flat_map(|master| {
         state
@@ -65,8 +72,7 @@ fn gap(imported: &Imported<'_>) -> Option<Diagnostic> {
     });
     let missing: BTreeSet<Missing> = each.collect();
     let mut subjects: Vec<_> = missing.into_iter().map(subject).collect();
-    let mut replies = imported.known.answers.values();
-    if replies.any(|answers| answers.is_master() && answers.may_be_paused()) {
+    if may_be_paused {
         subjects.push("whether the blocked clients wait for a CLIENT PAUSE");
     }
     let step = match imported.known.asked {
