@@ -227,8 +227,9 @@ pub struct HuntReport {
 /// Version of the format of `hunt.json`.
 const SCHEMA_VERSION: u32 = 1;
 
-/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`.
-const SCHEMA_VERSION_OF_PROGRAMS: u32 = 4;
+/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`. Up to version 4,
+/// it has the commands of its programs.
+const SCHEMA_VERSION_OF_PROGRAMS: u32 = 5;
 
 impl HuntReport {
     /// Without the time and the servers.

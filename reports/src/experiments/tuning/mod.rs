@@ -21,7 +21,7 @@ use crate::results::summary::DrillOutcome;
 use crate::statistics::quantile;
 
 /// Version of the format of `tuning.json`.
-pub const SCHEMA_VERSION: u32 = 1;
+pub const SCHEMA_VERSION: u32 = 2;
 
 /// Two replicas can split the votes, and the second election comes four node-timeouts later. Whether one of the few runs of a
 /// value meets that is chance, and would decide the range. So we report such runs separately, unless more than one in so many is one.
