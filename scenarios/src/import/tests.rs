@@ -337,7 +337,7 @@ fn a_repair_names_the_replicas_of_its_shard_that_stay_barred() {
         let broken = cluster(&list(&[(2, ",fail"), (replica, ",nofailover")]));
         let broken = told(broken, &[], &["m2"]);
         let scripts = broken.examine("made", &[]).unwrap().repair_scripts();
-        assert_eq!(scripts[0].contains("no-failover no"), is_named);
+        assert_eq!(scripts[0].contains("If you or a stopped script"), is_named);
     }
 }
 
