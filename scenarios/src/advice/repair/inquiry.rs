@@ -81,7 +81,8 @@ impl Open {
         open.not_to_start.extend(guard::outdated(imported));
         open.files.extend(imported.may_have_last_copy());
         // These are worth another round only if nothing else tells which file they must load.
-        if !open.files.is_empty() || imported.known.differ_in_appendonly() {
+        let mut heirs = imported.unseen_heirs();
+        if !open.files.is_empty() || heirs.any(|heir| imported.needs_look_before_start(heir)) {
             open.files.extend(imported.unseen_heirs());
         }
         open

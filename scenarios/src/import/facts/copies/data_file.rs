@@ -3,6 +3,7 @@
 //! A node loads its append-only file or its snapshot, as `appendonly` says, and the other file can be months old. Its
 //! `redis.conf` does not tell which one is current, because `CONFIG SET` changes no file.
 
+use super::last_contact::has_started_since;
 use super::seen::latest_look;
 use super::{Place, ShardCopy};
 use crate::import::facts::imported::Imported;
@@ -63,11 +64,6 @@ impl RealCluster {
         }
     }
 
-    /// Then only a look shows which file a stopped node has written.
-    pub(crate) fn differ_in_appendonly(&self) -> bool {
-        self.appending() == Appending::Some
-    }
-
     /// If some nodes append, one that has started with the wrong value has left its keys in the other file.
     pub(crate) fn may_have_unloaded_files(&self) -> bool {
         matches!(self.appending(), Appending::Some | Appending::All)
@@ -83,6 +79,20 @@ impl Imported<'_> {
             Place::Files => (!copy.is_empty()).then(|| self.known.usual_file()),
             Place::Memory | Place::LoadedFiles => None,
         }
+    }
+
+    /// Whether the running nodes do not show which file this stopped one has written, although we have asked them. Those
+    /// that have started since its end only have the value of their `redis.conf`.
+    pub(crate) fn needs_look_before_start(&self, node: usize) -> bool {
+        let (known, id) = (self.known, self.any_line(node).id);
+        let mut running = known
+            .answers
+            .values()
+            .filter(|other| other.runs())
+            .peekable();
+        let have_all_restarted =
+            running.peek().is_some() && running.all(|other| has_started_since(other, id, known));
+        have_all_restarted || known.appending() == Appending::Some
     }
 
     /// Whether a node runs without a key, and no look rules out that it has ignored a file with keys.
