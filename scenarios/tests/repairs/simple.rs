@@ -53,14 +53,18 @@ impl Outcome {
         Self::now(cluster, is_up, writes)
     }
 
-    /// After one ordinary restart of each node. `None` if they have no files, and are expected to lose their keys.
+    /// After one ordinary restart of each node. `None` if one is meant to have no files, and so to lose its keys.
     pub(crate) fn after_restarts(
         cluster: &mut Cluster<'_>,
         case: &Case,
         writes: &Writes,
     ) -> Option<Self> {
         let config = &case.scenario.config;
-        if !config.appendonly && config.save.is_empty() {
+        let members = cluster.members();
+        let lacks_files = |node: usize| {
+            !cluster.declares_appendonly(node) && cluster.appends(node) == Some(false)
+        };
+        if config.save.is_empty() && (!config.appendonly || members.into_iter().any(lacks_files)) {
             return None;
         }
         for node in cluster.members() {
