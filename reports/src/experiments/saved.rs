@@ -18,7 +18,7 @@ use crate::experiments::sweep::compare::Results;
 use crate::experiments::sweep::{self, SweepData};
 use crate::experiments::{search, tuning};
 use crate::results::measures::{OutageReason, ShardOutage, Unanswered};
-use crate::results::summary::{self, RunSummary, Summary};
+use crate::results::summary::{self, RunSummary, Summary, without_client_commands};
 use crate::text::rough_time;
 
 impl Results {
@@ -96,7 +96,15 @@ pub fn sweep(mut sweep: Value) -> Result<SweepData, BadResults> {
 /// [`BadResults`] if it is something else.
 pub fn search(file: Value) -> Result<search::SearchData, BadResults> {
     check_version(&file, search::SCHEMA_VERSION)?;
-    serde_json::from_value(file).map_err(BadResults::Malformed)
+    let mut search: search::SearchData =
+        serde_json::from_value(file).map_err(BadResults::Malformed)?;
+    let lines = search.trials.lines.iter_mut();
+    for point in lines.flat_map(|line| &mut line.points) {
+        point.command = without_client_commands(&point.command).ok_or_else(|| {
+            BadResults::Malformed(Error::custom("the quotes of a command do not match"))
+        })?;
+    }
+    Ok(search)
 }
 
 /// Reads a `tuning.json`.

@@ -94,6 +94,22 @@ fn no_command_writes_the_command_of_a_client() {
 }
 
 #[test]
+fn a_merge_drops_the_command_that_a_search_of_0_9_has_saved() {
+    let folder = folder();
+    let saved = include_str!("released/966228f6/search-client.json");
+    assert!(saved.contains(MARKER));
+    fs::create_dir(folder.path().join("old")).unwrap();
+    fs::write(folder.path().join("old/search.json"), saved).unwrap();
+    let merged = redrill(folder.path(), &["merge", "old", "--out", "new"]);
+    let repeat = "redrill run stall.toml --set step.1.for=800ms --seed 0 --client '...'\n";
+    assert!(without_marker(&merged).contains(repeat), "{}", merged.out);
+    for name in ["search.json", "report.html"] {
+        let text = fs::read_to_string(folder.path().join("new").join(name)).unwrap();
+        assert!(!text.contains(MARKER), "{name}");
+    }
+}
+
+#[test]
 fn the_name_of_a_program_is_no_other_word_of_its_command() {
     let folder = folder();
     for (client, name) in [

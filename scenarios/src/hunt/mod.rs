@@ -227,9 +227,11 @@ pub struct HuntReport {
 /// Version of the format of `hunt.json`.
 const SCHEMA_VERSION: u32 = 1;
 
-/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`. Up to version 4,
-/// it has the commands of its programs.
+/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`.
 const SCHEMA_VERSION_OF_PROGRAMS: u32 = 5;
+
+/// Up to this version, it has the commands of its programs, which can contain secrets.
+const LAST_VERSION_WITH_COMMANDS: u32 = 4;
 
 impl HuntReport {
     /// Without the time and the servers.
@@ -280,8 +282,7 @@ impl HuntReport {
     pub fn read(report: serde_json::Value) -> Result<Self, BadResults> {
         check_version(&report, SCHEMA_VERSION_OF_PROGRAMS)?;
         let mut report: Self = serde_json::from_value(report).map_err(BadResults::Malformed)?;
-        // Releases up to 0.9 saved the commands of clients.
-        if report.client_hashes.is_empty() {
+        if report.schema_version <= LAST_VERSION_WITH_COMMANDS {
             for [option, value] in report.server_arguments.as_chunks_mut().0 {
                 if option == "--client" {
                     "...".clone_into(value);

@@ -126,6 +126,14 @@ pub(crate) fn with_seed(command: &str, seed: u64) -> String {
     }
 }
 
+/// Searches up to 0.9 saved a [`command_line`] with the commands of its clients. `None` if it is no command line.
+pub(crate) fn without_client_commands(saved: &str) -> Option<String> {
+    if saved.contains(HIDDEN_CLIENT) {
+        return Some(saved.to_owned());
+    }
+    Some(command_line(&shlex::split(saved)?))
+}
+
 /// Quotes a word for a POSIX shell, if necessary.
 fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);

@@ -43,8 +43,8 @@ pub use assessment::{Assessment, Issue};
 pub use explanations::explanations;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
-pub(crate) use invocation::with_seed;
 pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
+pub(crate) use invocation::{with_seed, without_client_commands};
 use unexpected::unexpected_outages;
 use weather_run::WeatherRun;
 
