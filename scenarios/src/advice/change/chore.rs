@@ -170,7 +170,7 @@ impl Chore {
             }
             Kind::Start(Some(DataFile::LastWritten)) => sentence!(
                 "Start {} with {its} files, once redis.conf has the appendonly that the nodes last ran with (aof_enabled in \
-                 INFO). The other value loads an old file",
+                 INFO, before any restart). The other value loads an old file",
                 who
             ),
             Kind::KeepMaxmemory(bytes) => sentence!(

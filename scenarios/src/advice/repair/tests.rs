@@ -302,6 +302,20 @@ fn a_start_waits_for_a_look_if_the_nodes_differ_in_appendonly() {
 }
 
 #[test]
+fn nodes_that_have_restarted_since_do_not_decide_the_appendonly_of_a_start() {
+    let mut known = beside_lone_master([None; 2]);
+    for node in [1, 2] {
+        let restarted = "server_time_usec:1000000000 uptime_in_seconds:5 role:master aof_enabled:0";
+        known = with_info(known, node, restarted);
+    }
+    says(&way(&known), "Look at the files of m3");
+    says(
+        &way(&told(known, &["m3"], &[])),
+        "the appendonly that the nodes last ran with",
+    );
+}
+
+#[test]
 fn a_start_gets_the_running_maxmemory_only_if_that_of_redis_conf_is_lower() {
     for (declared, is_asked) in [("1gb", true), ("3gb", false), ("0", false)] {
         let file = format!("cluster-enabled yes\nmaxmemory {declared}\n");

@@ -3,6 +3,8 @@
 //! A node loads its append-only file or its snapshot, as `appendonly` says, and the other file can be months old. Its
 //! `redis.conf` does not tell which one is current, because `CONFIG SET` changes no file.
 
+use redrill_node::NodeId;
+
 use super::last_contact::has_started_since;
 use super::seen::latest_look;
 use super::{Place, ShardCopy};
@@ -25,6 +27,19 @@ enum Appending {
     Nobody,
     Some,
     All,
+    /// All have started since the node in question stopped, so they only have the value of their `redis.conf`.
+    Restarted,
+}
+
+impl Appending {
+    /// We expect that a node without a look ran as all others do.
+    const fn file(self) -> DataFile {
+        match self {
+            Self::Nobody => DataFile::Snapshot,
+            Self::All => DataFile::AppendOnly,
+            Self::Unseen | Self::Some | Self::Restarted => DataFile::LastWritten,
+        }
+    }
 }
 
 impl DataFile {
@@ -55,13 +70,18 @@ impl RealCluster {
         }
     }
 
-    /// For a node without a look. We expect that it ran as all others do.
-    pub(crate) fn usual_file(&self) -> DataFile {
-        match self.appending() {
-            Appending::Nobody => DataFile::Snapshot,
-            Appending::All => DataFile::AppendOnly,
-            Appending::Unseen | Appending::Some => DataFile::LastWritten,
+    fn appending_at_end_of(&self, stopped: NodeId) -> Appending {
+        let mut running = self.answers.values().filter(|node| node.runs()).peekable();
+        if running.peek().is_some() && running.all(|node| has_started_since(node, stopped, self)) {
+            Appending::Restarted
+        } else {
+            self.appending()
         }
+    }
+
+    /// The one that the running nodes write.
+    pub(crate) fn usual_file(&self) -> DataFile {
+        self.appending().file()
     }
 
     /// If some nodes append, one that has started with the wrong value has left its keys in the other file.
@@ -76,23 +96,19 @@ impl Imported<'_> {
         match copy.place {
             Place::Snapshot => Some(DataFile::Snapshot),
             Place::AppendOnlyFile => Some(DataFile::AppendOnly),
-            Place::Files => (!copy.is_empty()).then(|| self.known.usual_file()),
+            Place::Files if copy.is_empty() => None,
+            Place::Files => {
+                let id = self.any_line(copy.node).id;
+                Some(self.known.appending_at_end_of(id).file())
+            }
             Place::Memory | Place::LoadedFiles => None,
         }
     }
 
-    /// Whether the running nodes do not show which file this stopped one has written, although we have asked them. Those
-    /// that have started since its end only have the value of their `redis.conf`.
+    /// Whether the running nodes do not show which file this stopped one has written, although we have asked them.
     pub(crate) fn needs_look_before_start(&self, node: usize) -> bool {
-        let (known, id) = (self.known, self.any_line(node).id);
-        let mut running = known
-            .answers
-            .values()
-            .filter(|other| other.runs())
-            .peekable();
-        let have_all_restarted =
-            running.peek().is_some() && running.all(|other| has_started_since(other, id, known));
-        have_all_restarted || known.appending() == Appending::Some
+        let appending = self.known.appending_at_end_of(self.any_line(node).id);
+        matches!(appending, Appending::Some | Appending::Restarted)
     }
 
     /// Whether a node runs without a key, and no look rules out that it has ignored a file with keys.
