@@ -37,7 +37,7 @@ struct Files {
 
 #[derive(Debug, thiserror::Error)]
 enum WhyKept {
-    #[error("it was changed after redrill wrote it")]
+    #[error("{}", own_files::CHANGED)]
     Changed,
     #[error("it was started, and has not finished")]
     Unfinished,
@@ -190,21 +190,18 @@ fn remove(file: &Path) -> Result<(), WhyKept> {
     }
 }
 
-/// An operator who has stopped for a step by hand needs the script to go on. At its end, a repair removes its progress file.
-/// A plan keeps it, and its second word is then the number of steps.
+/// An operator who has stopped for a step by hand needs the script to go on. At its end, a repair removes its progress file,
+/// and a plan writes `finished` into it.
 fn is_unfinished_script(script: &Path) -> bool {
-    let Ok(progress) = fs::read_to_string(script.with_added_extension("progress")) else {
-        return false;
-    };
-    let finished = progress.split(' ').nth(1).unwrap_or_default();
-    !fs::read_to_string(script).is_ok_and(|text| text.contains(&format!("\nsteps={finished} ")))
+    let progress = fs::read_to_string(script.with_added_extension("progress"));
+    progress.is_ok_and(|text| text.lines().all(|line| line != "finished"))
 }
 
 fn remove_if_empty(part: &Path) {
     let hidden = part.join(own_files::HIDDEN);
     let has_one_entry = |folder: &Path| fs::read_dir(folder).is_ok_and(|all| all.count() == 1);
     if has_one_entry(part) && has_one_entry(&hidden) {
-        // An empty folder misleads nobody.
+        // If that fails, only an empty folder stays.
         let _ = fs::remove_file(mark_of(part))
             .and_then(|()| fs::remove_dir(hidden))
             .and_then(|()| fs::remove_dir(part));

@@ -65,7 +65,7 @@ pub(crate) fn claim(path: &Path, new: &Path) -> io::Result<()> {
     if path.is_file() {
         let old = hash(path)?;
         if old != hashes || !hashes_of(path).exists() && is_of_old_release(path) {
-            give_up(path, &old)?;
+            give_up(path)?;
             // We may be interrupted before the new file is in place.
             hashes += &old;
         }
@@ -82,6 +82,8 @@ pub(crate) enum Origin {
     Foreign,
 }
 
+pub(crate) const CHANGED: &str = "it was changed after redrill wrote it";
+
 pub(crate) fn origin(path: &Path) -> io::Result<Origin> {
     Ok(match fs::read_to_string(hashes_of(path)) {
         Ok(ours) if ours.contains(&hash(path)?) => Origin::Ours,
@@ -96,11 +98,11 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
     fs::remove_file(hashes_of(path))
 }
 
-fn give_up(path: &Path, hash: &str) -> io::Result<()> {
-    let why = match fs::read_to_string(hashes_of(path)) {
-        Ok(ours) if ours.contains(hash) => return Ok(()),
-        Ok(_) => "it was changed after redrill wrote it",
-        Err(_) if is_of_old_release(path) => {
+fn give_up(path: &Path) -> io::Result<()> {
+    let why = match origin(path)? {
+        Origin::Ours => return Ok(()),
+        Origin::Changed => CHANGED,
+        Origin::Foreign if is_of_old_release(path) => {
             fs::create_dir_all(path.with_file_name(HIDDEN))?;
             fs::copy(path, copy_of(path))?;
             crate::output::message(&format!(
@@ -109,7 +111,7 @@ fn give_up(path: &Path, hash: &str) -> io::Result<()> {
             ));
             return Ok(());
         }
-        Err(_) => "redrill has not written the file that is there",
+        Origin::Foreign => "redrill has not written the file that is there",
     };
     Err(io::Error::other(format!(
         "{why}. Move it, or choose another --out"

@@ -103,12 +103,7 @@ fn an_edited_or_unfinished_script_stays_and_is_named() {
     folder.write("out/repair.sh.progress", "plan 0 1 99\n");
     assert!(pass().contains(&format!("{note} started")));
 
-    let steps = script.lines().find_map(|line| line.strip_prefix("steps="));
-    let (steps, _) = steps.unwrap().split_once(' ').unwrap();
-    folder.write(
-        "out/repair.sh.progress",
-        &format!("plan {steps} {steps} 99\n"),
-    );
+    folder.write("out/repair.sh.progress", "plan 4 4 99\nfinished\n");
     assert_eq!(pass(), "");
     assert!(!folder.has("out/repair.sh") && folder.has("out/repair.sh.progress"));
 }

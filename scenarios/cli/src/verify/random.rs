@@ -58,6 +58,7 @@ pub(super) fn verify(arguments: &VerifyArguments, servers: RealServers, stop: &A
         Ok(found) => found,
         Err(error) => return Exit::NothingRan.because(error),
     };
+    let _lock = (!found.is_empty()).then(|| crate::files::lock_folder(&arguments.out));
     crate::one_result::begin(&arguments.out);
     let mut saved = Exit::Pass;
     let mut shrunk = BTreeSet::new();

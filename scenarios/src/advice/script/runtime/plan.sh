@@ -29,7 +29,7 @@ finish() {
     say "All steps are done, but keys were lost on the way.$(explain accepted)" >&2
     exit 1
   fi
-  seen=''
+  seen='finished'
   record "$finished" "$begun"
   say 'Done: the cluster is as the plan promised.'
 }
