@@ -58,7 +58,7 @@ impl Imported<'_> {
         all
     }
 
-    /// The slots that only their source has assigned to the target. Nobody claims them, and the target has their keys.
+    /// The slots that only their source has assigned to the target. No node claims them, and the target has their keys.
     pub(crate) fn handed_over(&self) -> impl Iterator<Item = Handover<'_>> {
         let targets = self.with_marks().filter(|named| named.master.is_none());
         targets.flat_map(move |target| {

@@ -154,7 +154,8 @@ pub(crate) fn reply(text: &str) -> Option<Vec<(String, String)>> {
     while let Some(line) = lines.next() {
         // An entry of `SLOWLOG GET` begins with numbers. Its command can be an old `CONFIG SET`.
         if is_integer(line) && lines.peek().is_some_and(|next| is_integer(next)) {
-            lines.find(|word| is_client(word));
+            // A command of a script has an empty client.
+            lines.find(|word| unquoted(word).is_empty() || is_slowlog_client(unquoted(word)));
             continue;
         }
         let (name, value) = match line.split_once(" => ") {
@@ -181,13 +182,15 @@ fn is_integer(line: &str) -> bool {
     digits.parse::<u64>().is_ok()
 }
 
-/// The address in an entry of `SLOWLOG GET`. A command of a script has none.
-fn is_client(line: &str) -> bool {
-    let word = unquoted(line);
-    word.is_empty()
-        || word
-            .rsplit_once(':')
-            .is_some_and(|(_, port)| is_integer(port))
+/// Whether a word of an entry of `SLOWLOG GET` is the address of its client. People hide addresses, as in `x.x.x.x:5123`.
+#[must_use]
+pub fn is_slowlog_client(word: &str) -> bool {
+    let Some((host, port)) = word.rsplit_once(':') else {
+        return false;
+    };
+    let has_no_port = port == "0" && host.starts_with(['/', '?']);
+    let is_hidden = host.split('.').count() == 4 && port.parse::<u16>().is_ok();
+    has_no_port || is_hidden || word.parse::<std::net::SocketAddr>().is_ok()
 }
 
 fn json_reply(text: &str) -> Option<Vec<(String, String)>> {

@@ -218,7 +218,8 @@ fn a_config_set_in_the_slow_log_is_no_running_setting() {
     let raw = "6\n1799485613\n15495\nCONFIG\nSET\nappendonly\nno\n192.0.2.9:54518\n\n";
     let printed = "1) 1) (integer) 6\n   2) (integer) 1799485613\n   3) (integer) 15495\n   4) 1) \"config\"\n      \
                    2) \"set\"\n      3) \"appendonly\"\n      4) \"no\"\n   5) \"192.0.2.9:54518\"\n   6) \"\"\n";
-    for entry in [raw, printed] {
+    let of_hash = "7\n1799485613\n15495\nHSET\nuser:1\nappendonly\nno\n192.0.2.9:54518\n\n";
+    for entry in [raw, printed, of_hash] {
         let cluster = sorted(&format!("{entry}cluster-node-timeout\n2000\n")).cluster;
         assert_eq!(cluster.running("appendonly").value(), None, "{entry}");
         assert_eq!(

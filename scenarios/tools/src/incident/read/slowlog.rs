@@ -1,7 +1,8 @@
 //! Reads the reply to `SLOWLOG GET`. We keep the name and the key of a command, and drop its values at once.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
+use redrill::internal::is_slowlog_client;
 use redrill_node::{Word, key_of_command};
 
 /// Unix times from 2001 to 2096.
@@ -133,7 +134,7 @@ fn command<'a>(id: &str, rest: &'a [&'a str]) -> &'a [&'a str] {
     let next_id = id.parse::<u64>().ok().and_then(|id| id.checked_sub(1));
     let own = &rest[..rest.len().min(MOST_WORDS)];
     let is_end = |index: &usize| match rest[*index..] {
-        [word, ..] if is_client(word) => true,
+        [word, ..] if is_slowlog_client(word) => true,
         ["", ""] => true,
         ["", "", id, time, length, ..] => head([id, time, length]).is_some(),
         [id, time, length, ..] => head([id, time, length]).is_some() && id.parse().ok() == next_id,
@@ -160,16 +161,6 @@ fn head([id, time, length]: [&str; 3]) -> Option<(i64, u32)> {
 /// An empty line is then an empty key. Without it, the value would be taken for the key.
 fn ends_with_name(words: &[&str]) -> bool {
     matches!(words, [.., id, time, length, _] if head([id, time, length]).is_some())
-}
-
-/// People hide addresses, as in `x.x.x.x:5123`.
-fn is_client(word: &str) -> bool {
-    let Some((host, port)) = word.rsplit_once(':') else {
-        return false;
-    };
-    let has_no_port = port == "0" && host.starts_with(['/', '?']);
-    let is_hidden = host.split('.').count() == 4 && port.parse::<u16>().is_ok();
-    has_no_port || is_hidden || word.parse::<SocketAddr>().is_ok()
 }
 
 /// Such as `redis-0:6379> SLOWLOG GET`.
