@@ -72,6 +72,21 @@ impl RealCluster {
     }
 }
 
+/// The step for the case `when`. The option is for one of these nodes.
+pub(crate) fn ask_with(option: &str, nodes: &[&str], when: Sentence) -> NextStep {
+    let node = match nodes {
+        [one] => Sentence::node(one),
+        _ => "NODE".into(),
+    };
+    NextStep {
+        when: Some(when),
+        ..NextStep::new(sentence!(
+            "Ask `redrill incident` again with {option} {}",
+            node
+        ))
+    }
+}
+
 pub(crate) fn save_files(nodes: Sentence) -> Sentence {
     sentence!(
         "Copy the files of {} to a safe place: they may have writes that no other copy has",

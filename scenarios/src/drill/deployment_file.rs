@@ -33,10 +33,13 @@ impl DeploymentFile {
         }
     }
 
-    pub(crate) const fn problem(self) -> &'static str {
+    /// Completes "this is".
+    pub(crate) const fn what(self) -> &'static str {
         match self {
-            Self::Kubernetes => "this is a Kubernetes manifest, which only --kubernetes reads",
-            Self::Compose => "this is a Docker Compose file, which redrill does not read",
+            Self::Kubernetes => {
+                "a Kubernetes manifest, which only --kubernetes of rehearse, check and import reads"
+            }
+            Self::Compose => "a Docker Compose file, which redrill does not read",
         }
     }
 
@@ -58,7 +61,7 @@ impl DeploymentFile {
     /// `shown` is the name of the file.
     #[must_use]
     pub fn refusal(self, shown: &str) -> InvalidDrill {
-        let message = format!("{shown}: {}", self.problem());
+        let message = format!("{shown}: this is {}", self.what());
         InvalidDrill::one(Diagnostic::without_position(message, self.way_out()))
     }
 }

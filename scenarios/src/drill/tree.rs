@@ -123,7 +123,8 @@ pub(crate) fn parse(text: &str, whole: Span, diagnostics: &mut Diagnostics) -> T
         && let Some(file) = DeploymentFile::of(text)
     {
         let start = whole.part(&(0..text.ceil_char_boundary(1)));
-        diagnostics.add(Draft::error(file.problem(), start, "not a drill").help(file.way_out()));
+        let message = format!("this is {}", file.what());
+        diagnostics.add(Draft::error(message, start, "not a drill").help(file.way_out()));
         return Table::default();
     }
     for error in errors {

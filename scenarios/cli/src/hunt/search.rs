@@ -106,7 +106,7 @@ impl Search<'_> {
         let began = Instant::now();
         let hunted = self.run(hunt, 1, &own)?;
         let released = released
-            .map(|it| self.run(it, RELEASED_SHARE, &own))
+            .map(|hunt| self.run(hunt, RELEASED_SHARE, &own))
             .transpose()?;
         let mut report = HuntReport {
             took_s: began.elapsed().as_secs_f64(),

@@ -5,9 +5,9 @@
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 use redrill_sim::judge::cluster_state::Unfit;
 
-use super::inquiry::ask_with;
 use crate::advice::change::Work;
 use crate::advice::rules::restore::{Appendonly, Fate, Heir, Outdated, Restore, Restores};
+use crate::diagnosis::phrases::ask_with;
 use crate::drill::Condition;
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::data_file::DataFile;
@@ -309,9 +309,7 @@ impl<'a> Chosen<'a> {
     fn heir(&self, layout: &Layout, shard: &Shard, copy: &ShardCopy) -> Option<Heir> {
         let start = match self.imported.file_to_load(copy) {
             _ if copy.runs() => None,
-            _ if copy.place == Place::Files && self.imported.is_displaced(copy.node) => {
-                Some(Work::Find)
-            }
+            _ if is_sought(self.imported, copy) => Some(Work::Find),
             Some(file) => Some(Work::StartFrom(file)),
             None => Some(Work::Start),
         };
@@ -336,6 +334,11 @@ impl<'a> Chosen<'a> {
     }
 }
 
+/// Whether its node seems to run at another address, so that the repair looks for it in place of a start.
+fn is_sought(imported: &Imported<'_>, copy: &ShardCopy) -> bool {
+    copy.place == Place::Files && imported.is_displaced(copy.node)
+}
+
 /// A node that runs may have been started for an earlier repair that has stopped.
 pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Appendonly> {
     let known = imported.known;
@@ -345,8 +348,7 @@ pub(super) fn appendonly(imported: &Imported<'_>, copy: &ShardCopy) -> Option<Ap
         let is_off = answers.setting_in_info("appendonly") == Some("no");
         return (is_off && declared == Some("yes")).then_some(Appendonly::MustBeOn);
     }
-    let is_sought = copy.place == Place::Files && imported.is_displaced(copy.node);
-    if is_sought || imported.file_to_load(copy)? != DataFile::Snapshot {
+    if is_sought(imported, copy) || imported.file_to_load(copy)? != DataFile::Snapshot {
         return None;
     }
     match (declared, known.running("appendonly").value()) {

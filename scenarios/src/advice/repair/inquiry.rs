@@ -9,7 +9,7 @@ use super::chosen::{self, Chosen};
 use super::{frozen, guard};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::unowned_slots;
-use crate::diagnosis::phrases::some_of;
+use crate::diagnosis::phrases::{ask_with, some_of};
 use crate::import::facts::copies::choice::{Choice, Kept};
 use crate::import::facts::copies::{Content, Shard, ShardCopy};
 use crate::import::facts::imported::Imported;
@@ -216,21 +216,6 @@ fn may_be_frozen(imported: &Imported<'_>, shard: &Shard) -> bool {
         .of_listed_master()
         .is_some_and(|master| !master.runs() && master.seen().is_some());
     is_open && is_looked_at && imported.nodes[shard.master].node.link_up
-}
-
-/// The step for the case `when`. The option is for one of these nodes.
-pub(super) fn ask_with(option: &str, nodes: &[&str], when: Sentence) -> NextStep {
-    let node = match nodes {
-        [one] => Sentence::node(one),
-        _ => "NODE".into(),
-    };
-    NextStep {
-        when: Some(when),
-        ..NextStep::new(sentence!(
-            "Ask `redrill incident` again with {option} {}",
-            node
-        ))
-    }
 }
 
 fn look_at(nodes: &Sentence) -> NextStep {

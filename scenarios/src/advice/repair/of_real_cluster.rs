@@ -7,6 +7,7 @@ use super::chosen::Chosen;
 use super::guard::{self, Guard};
 use super::inquiry::Inquiry;
 use super::of_run::{MOST_NODES, WORKED};
+use super::outsiders::{layout_of, layout_with_gaps};
 use super::script_steps::Repair;
 use super::{cold_start, moved, of_lone_nodes};
 use crate::advice::change::act::MIGRATION;
@@ -18,7 +19,6 @@ use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slot
 use crate::drill::written::NewDrill;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::layout::Layout;
-use crate::run::servers::RealServers;
 
 const LONE_ARE_LEFT: &str = "Ask redrill again with the same addresses";
 
@@ -332,13 +332,11 @@ fn layout(imported: &Imported<'_>, diagnosis: &Diagnosis, drill: &str) -> Option
     if imported.nodes.len() > MOST_NODES || diagnosis.is_partial {
         return None;
     }
-    // With slots that have no owner, no drill could begin otherwise.
-    let has_gaps = !imported.unowned_slots().is_empty();
-    let overrides =
-        Vec::from_iter(has_gaps.then(|| "config.cluster-require-full-coverage=no".to_owned()));
-    let keys = crate::drill::resolved("the imported drill", drill, &overrides);
-    let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
-    layout.real_names.clone_from(&diagnosis.real_names);
+    let mut layout = if imported.unowned_slots().is_empty() {
+        layout_of(drill, &diagnosis.real_names, &[])?
+    } else {
+        layout_with_gaps(drill, &diagnosis.real_names)?
+    };
     layout.reached = imported.reached();
     Some(layout)
 }

@@ -4,10 +4,7 @@ use redrill_node::{SlotRange, SlotSet};
 use redrill_reports::diagnostics::{Sentence, codes, sentence};
 use redrill_sim::checkers::describe_slots;
 
-use super::as_it_is;
-use super::of_run::MOST_NODES;
-use super::outsiders::{Extended, Simulated};
-use super::remedies::TOO_LARGE;
+use super::outsiders::{Extended, Simulated, layout_with_gaps};
 use super::script_steps::Repair;
 use crate::advice::change::open_slots::{self, Import, NO_RESHARDING};
 use crate::advice::change::step::{Action, Fact, Step, Word, words_with};
@@ -30,9 +27,7 @@ pub(super) fn repair(
         return None;
     }
     if let Some(change) = take_slots(imported) {
-        // Otherwise a drill with a slot that has no owner is invalid.
-        let with_gaps = ["config.cluster-require-full-coverage=no".to_owned()];
-        let cluster = Extended::with_overrides(drill, &diagnosis.real_names, &with_gaps)?;
+        let cluster = Extended::around(layout_with_gaps(drill, &diagnosis.real_names)?);
         return Some(cluster.repair(change, None, Simulated::No(NO_HANDOVER)));
     }
     let mut outage = diagnosis.outage.iter();
@@ -44,18 +39,13 @@ pub(super) fn repair(
     migrations.retain(|migration, _| !lost.contains(&migration.target));
     let change = change(imported, migrations.iter())?;
     let cluster = Extended::of(drill, &diagnosis.real_names)?;
-    let simulated = if imported.nodes.len() > MOST_NODES {
-        Simulated::No(TOO_LARGE)
-    } else if migrations
+    if migrations
         .keys()
         .any(|migration| migration.stage == Stage::Moved)
     {
-        Simulated::No(NO_MARK)
-    } else {
-        as_it_is::tried(&cluster.layout, change.clone(), None).ok()?;
-        Simulated::Yes
-    };
-    Some(cluster.repair(change, None, simulated))
+        return Some(cluster.repair(change, None, Simulated::No(NO_MARK)));
+    }
+    cluster.tried(change, None)
 }
 
 /// With its mark, the target takes a higher epoch for the slot, so all nodes follow.

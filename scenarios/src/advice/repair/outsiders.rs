@@ -7,6 +7,8 @@ use redrill_node::{Address, NodeId};
 use redrill_reports::diagnostics::naming::Identity;
 use redrill_reports::diagnostics::{RealNames, Sentence};
 
+use super::as_it_is;
+use super::of_run::MOST_NODES;
 use super::script_steps::Repair;
 use crate::advice::change::Change;
 use crate::advice::trial::apply::with_spare;
@@ -15,6 +17,8 @@ use crate::import::facts::ghosts::short_id;
 use crate::import::facts::lone_nodes::LoneNode;
 use crate::layout::Layout;
 use crate::run::servers::RealServers;
+
+const TOO_LARGE: &str = "The cluster is too large for a simulation.";
 
 #[derive(Clone)]
 pub(super) struct Extended {
@@ -38,23 +42,29 @@ fn called(name: &str, real: &str) -> Identity {
     }
 }
 
+/// With slots that have no owner, no drill could begin otherwise.
+pub(super) fn layout_with_gaps(drill: &str, names: &RealNames) -> Option<Layout> {
+    let overrides = ["config.cluster-require-full-coverage=no".to_owned()];
+    layout_of(drill, names, &overrides)
+}
+
+pub(super) fn layout_of(drill: &str, names: &RealNames, overrides: &[String]) -> Option<Layout> {
+    let keys = crate::drill::resolved("the imported drill", drill, overrides);
+    let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
+    layout.real_names.clone_from(names);
+    Some(layout)
+}
+
 impl Extended {
     pub(super) fn of(drill: &str, names: &RealNames) -> Option<Self> {
-        Self::with_overrides(drill, names, &[])
+        Some(Self::around(layout_of(drill, names, &[])?))
     }
 
-    pub(super) fn with_overrides(
-        drill: &str,
-        names: &RealNames,
-        overrides: &[String],
-    ) -> Option<Self> {
-        let keys = crate::drill::resolved("the imported drill", drill, overrides);
-        let mut layout = Layout::of(keys, &RealServers::default(), &[]).ok()?;
-        layout.real_names.clone_from(names);
-        Some(Self {
+    pub(super) const fn around(layout: Layout) -> Self {
+        Self {
             layout,
             outsiders: Vec::new(),
-        })
+        }
     }
 
     /// Gives a node of the layout this name in all results.
@@ -121,6 +131,15 @@ impl Extended {
         });
         self.layout = with_bus_port.ok()?;
         Some(name)
+    }
+
+    /// `None` if the change does not work in its run.
+    pub(super) fn tried(&self, change: Change, when: Option<Sentence>) -> Option<Repair> {
+        if self.layout.nodes().len() > MOST_NODES + self.outsiders.len() {
+            return Some(self.repair(change, when, Simulated::No(TOO_LARGE)));
+        }
+        let worked = as_it_is::tried(&self.layout, change, None).ok()?;
+        Some(self.repair(worked.change, when, Simulated::Yes))
     }
 
     pub(super) fn repair(

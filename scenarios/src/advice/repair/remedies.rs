@@ -8,10 +8,9 @@ use std::collections::BTreeSet;
 
 use redrill_reports::diagnostics::{Code, Sentence, codes, sentence};
 
-use super::of_run::MOST_NODES;
+use super::open_slots;
 use super::outsiders::{Extended, Simulated};
 use super::script_steps::Repair;
-use super::{as_it_is, open_slots};
 use crate::advice::change::Change;
 use crate::advice::rules::dead_ends::lift_buffer_limit;
 use crate::advice::rules::membership::{self, Newcomer};
@@ -26,7 +25,6 @@ use crate::import::facts::resync_loops::{self, ResyncLoop};
 /// More dead nodes share one script, because each costs a run and five lines of the result.
 const MOST_SEPARATE: usize = 3;
 
-pub(super) const TOO_LARGE: &str = "The cluster is too large for a simulation.";
 const NO_LOOP: &str = "A simulation of this cluster does not have the load that fills the buffer.";
 
 #[derive(Clone, Debug)]
@@ -111,12 +109,8 @@ impl Search<'_> {
 
     /// `None` if the change does not work in its run.
     fn tried(&self, cluster: &Extended, change: Change, when: Option<Sentence>) -> Option<Repair> {
-        if self.imported.nodes.len() > MOST_NODES {
-            return Some(cluster.repair(change, when, Simulated::No(TOO_LARGE)));
-        }
         (self.progress)("each remedy");
-        let worked = as_it_is::tried(&cluster.layout, change, None).ok()?;
-        Some(cluster.repair(worked.change, when, Simulated::Yes))
+        cluster.tried(change, when)
     }
 
     /// Adds the ghosts that the layout lacks. `None` without any.

@@ -3,9 +3,10 @@
 use redrill_reports::diagnostics::{Diagnostic, NextStep, codes};
 
 use super::guard::Guard;
-use super::inquiry::{Inquiry, ask_with};
+use super::inquiry::Inquiry;
 use super::of_real_cluster::Tried;
 use crate::diagnosis::of_real_cluster::Diagnosis;
+use crate::diagnosis::phrases::ask_with;
 use crate::diagnosis::rules::older_than_replica;
 use crate::import::facts::imported::Imported;
 

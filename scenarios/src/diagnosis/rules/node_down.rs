@@ -9,7 +9,7 @@ use redrill_sim::judge::cluster_state::Obstacle;
 use super::older_than_replica;
 use crate::diagnosis::cluster::Cluster;
 use crate::diagnosis::damaged_nodes::{Damage, DamageRule, with_condition};
-use crate::diagnosis::phrases::{COPY, ask_for_plan, save_files, warning};
+use crate::diagnosis::phrases::{COPY, ask_for_plan, ask_with, save_files, warning};
 use crate::drill::Condition;
 use crate::import::facts::former_masters::FormerMaster;
 use crate::import::facts::imported::Imported;
@@ -90,18 +90,12 @@ pub(crate) fn steps(imported: &Imported<'_>) -> Vec<NextStep> {
 
 fn save_outdated(imported: &Imported<'_>) -> Vec<NextStep> {
     let names = imported.names(imported.outdated());
-    let node = match names[..] {
-        [] => return Vec::new(),
-        [one] => Sentence::node(one),
-        _ => "NODE".into(),
-    };
-    let keep = NextStep {
-        when: Some("the new master has lost keys in the failover".into()),
-        ..NextStep::new(sentence!(
-            "Start no node, and ask `redrill incident` again with --keep {}",
-            node
-        ))
-    };
+    if names.is_empty() {
+        return Vec::new();
+    }
+    let when = "the new master has lost keys in the failover".into();
+    let mut keep = ask_with("--keep", &names, when);
+    keep.action = sentence!("Start no node. {}", keep.action);
     vec![
         NextStep::new(save_files(Sentence::nodes(names))).command(COPY),
         keep,

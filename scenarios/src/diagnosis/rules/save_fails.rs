@@ -52,11 +52,7 @@ pub(crate) fn find(replies: &Replies<'_>) -> Option<Diagnostic> {
 
 /// `None` if only append-only files have failed.
 fn save(replies: &Replies<'_>) -> Option<NextStep> {
-    let known = replies.known;
-    let mut all = known
-        .answers
-        .values()
-        .chain(&known.answers_of_unknown_nodes);
+    let mut all = replies.known.all_answers();
     let is_in_info = all.any(|answers| answers.field("rdb_last_bgsave_status") == Some("err"));
     (is_in_info || replies.imported.and_then(in_logs).is_some()).then(|| {
         NextStep::new("When that is repaired, send BGSAVE to each such node. The error lasts until a snapshot has worked")

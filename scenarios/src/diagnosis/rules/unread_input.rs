@@ -10,7 +10,6 @@ use redrill_reports::diagnostics::{Diagnostic, NextStep, codes, sentence};
 
 use super::{incomplete_list, replica_without_master};
 use crate::diagnosis::phrases::{some_of, warning};
-use crate::drill::deployment_file::DeploymentFile;
 use crate::import::facts::chosen_settings::ChosenSettings;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::import::facts::live::Occupant;
@@ -45,21 +44,13 @@ impl LeftOut {
             .next(NextStep::new(
                 "Give redrill that line whole, and without line breaks",
             )),
-            Self::Deployment(name, file) => {
-                let kind = match file {
-                    DeploymentFile::Kubernetes => {
-                        "It is a Kubernetes manifest, which only --kubernetes of rehearse, check and import reads."
-                    }
-                    DeploymentFile::Compose => {
-                        "It is a Docker Compose file, which redrill does not read."
-                    }
-                };
-                warning(codes::UNREAD_INPUT, format!("{name} is not used"))
-                    .consequence(kind)
-                    .next(NextStep::new(
-                        "Give redrill the HOST:PORT of a node, or its replies to CLUSTER NODES and CONFIG GET '*'",
-                    ))
-            }
+            Self::Deployment(name, file) => warning(
+                codes::UNREAD_INPUT,
+                format!("{name} is not used: it is {}", file.what()),
+            )
+            .next(NextStep::new(
+                "Give redrill the HOST:PORT of a node, or its replies to CLUSTER NODES and CONFIG GET '*'",
+            )),
             Self::ForeignLook(file, node) => warning(
                 codes::UNREAD_INPUT,
                 format!("{file} is about the files of a node that this input does not list"),
