@@ -22,9 +22,8 @@ pub const BUSY_REASON: &str = "Without the lower threshold, a slow script can ge
 
 #[derive(Clone, Copy, Debug)]
 pub struct NewTimeout {
-    pub old_ms: Option<u64>,
     pub new_ms: u64,
-    /// Today's, where 0 means never. We assume that an unknown one is the default, or suits a higher timeout.
+    /// Today's, where 0 means never. Like the simulation, we take an unknown one for the default.
     pub threshold_ms: Option<u64>,
 }
 
@@ -32,13 +31,8 @@ impl NewTimeout {
     /// `None` if today's threshold can stay.
     #[must_use]
     pub fn busy_threshold_ms(self) -> Option<u64> {
-        let assumed_ms = self
-            .old_ms
-            .map_or(DEFAULT_MS, |old_ms| DEFAULT_MS.max(old_ms / USUAL_FACTOR));
-        let threshold_ms = self.threshold_ms.unwrap_or(assumed_ms);
-        if self.old_ms == Some(self.new_ms)
-            || (1..=self.new_ms / LEAST_FACTOR).contains(&threshold_ms)
-        {
+        let threshold_ms = self.threshold_ms.unwrap_or(DEFAULT_MS);
+        if (1..=self.new_ms / LEAST_FACTOR).contains(&threshold_ms) {
             return None;
         }
         let exact_ms = (self.new_ms / USUAL_FACTOR).max(1);
@@ -59,4 +53,30 @@ pub(crate) fn set_busy_threshold(engine: &str, threshold_ms: u64) -> String {
         BUSY_THRESHOLD
     };
     format!("CONFIG SET {name} {threshold_ms}")
+}
+
+/// For a node-timeout that stays.
+pub(crate) fn lower_threshold(engine: &str, threshold_ms: u64) -> String {
+    format!(
+        "But on every node: {}, and the same in its redis.conf. {BUSY_REASON}",
+        set_busy_threshold(engine, threshold_ms)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    proptest::proptest! {
+        #[test]
+        fn a_new_threshold_is_lower_than_the_old_one_and_safe(
+            new_ms in 2..100_000_u64,
+            threshold_ms in proptest::option::of(1..100_000_u64),
+        ) {
+            let before_ms = threshold_ms.unwrap_or(DEFAULT_MS);
+            let set_ms = NewTimeout { new_ms, threshold_ms }.busy_threshold_ms();
+            assert!(set_ms.is_none_or(|set_ms| set_ms < before_ms));
+            assert!(set_ms.unwrap_or(before_ms) * 2 <= new_ms);
+        }
+    }
 }

@@ -88,7 +88,7 @@ pub struct TuningData {
     pub world: String,
     /// The node-timeout that the cluster has now, if that is known.
     pub current_ms: Option<u64>,
-    /// The `busy-reply-threshold` that is longest on any node, unless that is the default.
+    /// The `busy-reply-threshold` that is longest on any node. Version 1 lacks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub busy_threshold_ms: Option<u64>,
     /// The masters that have no replica which could take over.

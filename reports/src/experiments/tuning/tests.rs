@@ -113,19 +113,26 @@ fn only_a_very_low_value_gets_a_caution() {
 fn a_current_value_that_fits_stays() {
     let data = TuningData {
         current_ms: Some(6000),
+        busy_threshold_ms: Some(2000),
         ..usual()
     };
     assert_says(
         data,
         DrillOutcome::Pass,
-        &["6000 fits. Change nothing", "no margin"],
+        &["6000 fits.", "no margin. Change nothing"],
         &["Take", "CONFIG SET"],
     );
     let inside = TuningData {
         current_ms: Some(4000),
         ..usual()
     };
-    assert_says(inside, DrillOutcome::Pass, &["4000 fits"], &["no margin"]);
+    let said = ["4000 fits. But on every node: CONFIG SET busy-reply-threshold 1000,"];
+    assert_says(
+        inside,
+        DrillOutcome::Pass,
+        &said,
+        &["no margin", "Change nothing"],
+    );
 }
 
 #[test]

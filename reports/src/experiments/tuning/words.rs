@@ -1,6 +1,6 @@
 //! A tuning in words: the range that fits, a table, and what the figures mean.
 
-use super::busy_threshold::{BUSY_REASON, NewTimeout, set_busy_threshold};
+use super::busy_threshold::{BUSY_REASON, NewTimeout, lower_threshold, set_busy_threshold};
 use super::{Experiment, Ignored, PauseSource, Row, Spread, Tuning, rare_runs};
 use crate::experiments::brief::{Block, Brief, how_sure, troubles};
 use crate::experiments::trials::{Exception, Trial};
@@ -164,14 +164,18 @@ impl Tuning {
         sentences
     }
 
+    fn busy_threshold_for(&self, new_ms: u64) -> Option<u64> {
+        let threshold_ms = self.data.busy_threshold_ms;
+        NewTimeout {
+            new_ms,
+            threshold_ms,
+        }
+        .busy_threshold_ms()
+    }
+
     /// The threshold comes first, so that each moment in between is safe.
     fn change_to(&self, new_ms: u64) -> Vec<String> {
-        let timeout = NewTimeout {
-            old_ms: self.data.current_ms,
-            new_ms,
-            threshold_ms: self.data.busy_threshold_ms,
-        };
-        let threshold = timeout.busy_threshold_ms();
+        let threshold = self.busy_threshold_for(new_ms);
         let first = threshold.map(|ms| set_busy_threshold(&self.data.engine, ms) + ", ");
         let commands = format!(
             "Take {new_ms}. On every node: {}CONFIG SET cluster-node-timeout {new_ms}, and the same in its redis.conf.",
@@ -297,8 +301,12 @@ impl Tuning {
         } else {
             ""
         };
+        let to_do = self.busy_threshold_for(current).map_or_else(
+            || "Change nothing.".to_owned(),
+            |ms| lower_threshold(&self.data.engine, ms),
+        );
         (self.recommended_ms == Some(current))
-            .then(|| format!("Today's {current} fits. Change nothing.{margin}"))
+            .then(|| format!("Today's {current} fits.{margin} {to_do}"))
     }
 
     fn meets(&self, experiment: Experiment, timeout_ms: u64) -> Option<bool> {

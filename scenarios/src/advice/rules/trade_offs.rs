@@ -224,7 +224,6 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
                 ("lower node-timeout", "Detects the failure sooner.")
             };
             let timeout = NewTimeout {
-                old_ms: Some(now_ms),
                 new_ms: ms,
                 threshold_ms,
             };
@@ -240,14 +239,12 @@ fn node_timeouts(layout: &Layout, longest_ms: f64) -> impl Iterator<Item = Trade
         })
 }
 
-/// The longest `busy-reply-threshold` of any node, where 0 means never. `None` if all have the default, which is also
-/// what an import assumes.
+/// The longest `busy-reply-threshold` of any node, where 0 means never.
 pub(crate) fn busy_threshold_ms(scenario: &Scenario) -> Option<u64> {
     // All engines know this older name.
     let of = |config: &Config| config.get("lua-time-limit")?.parse::<u64>().ok();
     let each = (0..scenario.cluster.nodes.len()).filter_map(|node| of(scenario.config_of(node)));
     each.max_by_key(|ms| (*ms == 0, *ms))
-        .filter(|ms| Some(*ms) != of(&Config::default()))
 }
 
 #[cfg(test)]

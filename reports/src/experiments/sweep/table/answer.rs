@@ -14,7 +14,7 @@ use crate::experiments::sweep::{
     Axis, AxisValue, Faults, GoalStatistic, NODE_TIMEOUT, Sweep, SweepData,
 };
 use crate::experiments::tuning::busy_threshold::{
-    BUSY_REASON, NewTimeout, is_busy_threshold, set_busy_threshold,
+    BUSY_REASON, NewTimeout, is_busy_threshold, lower_threshold, set_busy_threshold,
 };
 use crate::results::lead::Lead;
 use crate::results::summary::command_line;
@@ -364,7 +364,16 @@ impl Page<'_> {
         });
         let action = match (advice.chosen, self.sweep.between()) {
             (Some(chosen), _) if data.current == Some(chosen) => {
-                "Change nothing: that is today's configuration.".to_owned()
+                let engine = &data.configurations[chosen].engine;
+                self.busy_threshold_ms(chosen).map_or_else(
+                    || "Change nothing: that is today's configuration.".to_owned(),
+                    |ms| {
+                        format!(
+                            "That is today's configuration. {}",
+                            lower_threshold(engine, ms)
+                        )
+                    },
+                )
             }
             (Some(chosen), _) => self.change(chosen),
             (None, Some(it)) => format!(
@@ -433,16 +442,11 @@ impl Page<'_> {
             .axes
             .iter()
             .position(|axis| axis.path == NODE_TIMEOUT)?;
-        let axis = &data.axes[index];
-        let value_of = |configuration: usize| {
-            &axis.values[data.configurations[configuration].value_indexes[index]]
-        };
-        let old = data.current.map(value_of).or(axis.own.as_ref());
+        let value = &data.axes[index].values[data.configurations[chosen].value_indexes[index]];
         let mut config = data.configurations[chosen].config.iter();
         let threshold = config.find(|(name, _)| is_busy_threshold(name));
         let timeout = NewTimeout {
-            old_ms: old.and_then(|old| old.position).map(|ms| ms as u64),
-            new_ms: value_of(chosen).position? as u64,
+            new_ms: value.position? as u64,
             threshold_ms: threshold.and_then(|(_, value)| value.parse().ok()),
         };
         timeout.busy_threshold_ms()

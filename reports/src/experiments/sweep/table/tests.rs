@@ -447,7 +447,7 @@ fn with_drifting_masters_the_heat_map_has_ranges() {
 }
 
 #[test]
-fn only_a_lower_timeout_comes_with_the_busy_threshold() {
+fn the_busy_threshold_is_set_only_if_it_is_too_long_for_the_chosen_timeout() {
     let words = ["CONFIG SET busy-reply-threshold 300, CONFIG SET cluster-node-timeout 1000"];
     assert_says(lenient(&[FAST, SLOW]), &words, &[]);
     let words = ["busy-reply-threshold", "BUSY"];
@@ -455,7 +455,8 @@ fn only_a_lower_timeout_comes_with_the_busy_threshold() {
     let config = &mut low.configurations[0].config;
     config.insert("lua-time-limit".to_owned(), "500".to_owned());
     assert_says(low, &["CONFIG SET cluster-node-timeout 1000"], &words);
-    assert_says(lenient(&[SLOW, FAST]), &[], &words);
+    let of_today = ["But on every node: CONFIG SET busy-reply-threshold 600,"];
+    assert_says(lenient(&[SLOW, FAST]), &of_today, &["Change nothing"]);
 }
 
 #[test]
