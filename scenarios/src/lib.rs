@@ -119,7 +119,7 @@ pub mod internal {
     pub use crate::experiments::tuning::{Tuner, TuningOptions};
     pub use crate::import::facts::logged::Logged;
     pub use crate::import::facts::paste::{LeftOut, Material, Sorted};
-    pub use crate::import::read::config_file::is_slowlog_client;
+    pub use crate::import::read::slow_log;
     pub use crate::real_time::clock::{Clock, Rehearsal};
     pub use crate::real_time::gateway;
     pub use crate::real_time::ports::free_ports;

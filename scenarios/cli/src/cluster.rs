@@ -113,18 +113,18 @@ pub(crate) fn is_list_of_nodes(text: &str) -> bool {
     let is_drill =
         text.contains("[[") && text.contains(" = ") || text.parse::<toml::Table>().is_ok();
     !is_drill
-        && DeploymentFile::of(text).is_none()
-        && !matches!(
-            RealCluster::parse(text, ""),
-            Err(ImportError::NoList | ImportError::Configuration)
-        )
+        && match RealCluster::parse(text, "") {
+            Ok(_) => true,
+            Err(ImportError::NoList | ImportError::Configuration) => false,
+            Err(_) => DeploymentFile::of(text).is_none(),
+        }
 }
 
 fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let import = Import::read(source, "imported")?;
     let diagnosis = &import.examined.diagnosis;
     if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
-        ViewArguments::default().report(&import.screen(out.unwrap_or(Path::new(REPAIR_FOLDER))));
+        ViewArguments::default().report(&import.screen(Path::new(REPAIR_FOLDER)));
     }
     import.check_start()?;
     let file = keep(&import.examined.drill.text, out).map_err(|why| match why {

@@ -167,6 +167,16 @@ fn each_command_names_a_manifest_or_a_compose_file_that_it_cannot_use() {
 }
 
 #[test]
+fn a_ticket_that_quotes_a_compose_file_is_read_for_its_list_of_nodes() {
+    let list = include_str!("data/cluster-nodes.txt");
+    for start in ["192.0.2.1:6379> CLUSTER NODES", "Subject: down", "nodes:"] {
+        let ticket = format!("{start}\n{list}\nservices:\n  kv:\n    image: redis\n");
+        let text = says(&[("ticket.txt", ticket.as_bytes())], "check ticket.txt");
+        assert!(!text.contains("Compose"), "{start}: {text}");
+    }
+}
+
+#[test]
 fn a_config_map_that_a_script_copies_is_named_until_its_file_is_given() {
     let manifest = |start: &str| {
         format!(

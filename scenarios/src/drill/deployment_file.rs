@@ -19,9 +19,8 @@ impl DeploymentFile {
         {
             return Some(Self::Kubernetes);
         }
-        let is_key = first
-            .split_once(':')
-            .is_some_and(|(key, _)| !key.contains(' '));
+        let word = first.split_whitespace().next()?;
+        let is_key = word.ends_with(':') && word.starts_with(char::is_lowercase);
         let has = |key: &str| lines.clone().any(|line| line.starts_with(key));
         if !is_key && !first.starts_with("{{") {
             None
@@ -47,7 +46,8 @@ impl DeploymentFile {
         match self {
             Self::Kubernetes => {
                 "use redrill rehearse --kubernetes FILE. For other commands, make a drill of it: \
-                 redrill import --kubernetes FILE --out mine.toml"
+                 redrill import --kubernetes FILE --out mine.toml. For --config, save the \
+                 redis.conf of a ConfigMap as a file of its own"
             }
             Self::Compose => {
                 "start the cluster, and give redrill the HOST:PORT of a node. If it cannot reach \

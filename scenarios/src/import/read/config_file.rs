@@ -149,15 +149,10 @@ pub(crate) fn reply(text: &str) -> Option<Vec<(String, String)>> {
     if let Some(pairs) = json_reply(text) {
         return Some(pairs);
     }
+    let text = super::slow_log::without_commands(text);
     let mut pairs = Vec::new();
     let mut lines = text.lines().map(without_prefix).peekable();
     while let Some(line) = lines.next() {
-        // An entry of `SLOWLOG GET` begins with numbers. Its command can be an old `CONFIG SET`.
-        if is_integer(line) && lines.peek().is_some_and(|next| is_integer(next)) {
-            // A command of a script has an empty client.
-            lines.find(|word| unquoted(word).is_empty() || is_slowlog_client(unquoted(word)));
-            continue;
-        }
         let (name, value) = match line.split_once(" => ") {
             Some((name, value)) => (unquoted(name), Some(value)),
             None => (unquoted(line), None),
@@ -177,22 +172,6 @@ pub(crate) fn reply(text: &str) -> Option<Vec<(String, String)>> {
     (pairs.len() > directives.count()).then_some(pairs)
 }
 
-fn is_integer(line: &str) -> bool {
-    let digits = line.trim_start_matches("(integer) ");
-    digits.parse::<u64>().is_ok()
-}
-
-/// Whether a word of an entry of `SLOWLOG GET` is the address of its client. People hide addresses, as in `x.x.x.x:5123`.
-#[must_use]
-pub fn is_slowlog_client(word: &str) -> bool {
-    let Some((host, port)) = word.rsplit_once(':') else {
-        return false;
-    };
-    let has_no_port = port == "0" && host.starts_with(['/', '?']);
-    let is_hidden = host.split('.').count() == 4 && port.parse::<u16>().is_ok();
-    has_no_port || is_hidden || word.parse::<std::net::SocketAddr>().is_ok()
-}
-
 fn json_reply(text: &str) -> Option<Vec<(String, String)>> {
     if let Ok(map) = serde_json::from_str::<BTreeMap<String, String>>(text) {
         return Some(map.into_iter().collect());
@@ -210,7 +189,7 @@ fn is_name(word: &str) -> bool {
 }
 
 /// A line without what `redis-cli` prints before a reply: `1) "save"`, `10.0.0.1:6379: save`.
-fn without_prefix(line: &str) -> &str {
+pub(super) fn without_prefix(line: &str) -> &str {
     let line = line.trim();
     let without_number = line.split_once([')', '#']).filter(|(number, _)| {
         !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())
@@ -222,7 +201,7 @@ fn without_prefix(line: &str) -> &str {
     }
 }
 
-fn unquoted(word: &str) -> &str {
+pub(super) fn unquoted(word: &str) -> &str {
     (word.strip_prefix('"'))
         .and_then(|it| it.strip_suffix('"'))
         .unwrap_or(word)

@@ -7,7 +7,7 @@ use rustc_hash::FxHashSet;
 use super::config_file::name_and_value;
 use super::look::Look;
 use super::settings::NodeSettings;
-use super::{pasted, shards};
+use super::{pasted, shards, slow_log};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -27,6 +27,7 @@ pub(crate) struct Lines(Vec<(Kind, String)>);
 impl Lines {
     pub(crate) fn of(text: &str) -> Self {
         let plain = pasted::without_bold(&pasted::without_fences(text));
+        let plain = slow_log::without_commands(&plain);
         let context = Context::of(&plain);
         let lines = plain.lines().map(|line| {
             let bare = bare(line);

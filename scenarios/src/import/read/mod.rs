@@ -20,6 +20,7 @@ pub(crate) mod pasted;
 pub(crate) mod settings;
 mod shards;
 mod short_ids;
+pub mod slow_log;
 pub(crate) mod source;
 pub(crate) mod text;
 mod wrapped;

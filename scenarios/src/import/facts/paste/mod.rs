@@ -98,7 +98,12 @@ impl List {
 
 impl File {
     fn new(name: &str, text: &str) -> Self {
-        let lines = Lines::of(text);
+        let mut lines = Lines::of(text);
+        let deployment = DeploymentFile::of(text).filter(|_| !lines.has(Kind::Node));
+        if deployment.is_some() {
+            // Its lines can look like settings, but the command of a container may override or ignore them.
+            lines = Lines::of("");
+        }
         let is_whole = text.lines().all(config_file::is_understood)
             && lines.only(&[Kind::Directive]).contains("cluster-enabled");
         Self {
@@ -111,7 +116,7 @@ impl File {
             } else {
                 replies(&lines)
             },
-            deployment: DeploymentFile::of(text),
+            deployment,
             lines,
         }
     }
@@ -142,12 +147,18 @@ impl File {
         left_out
     }
 
+    fn is_recognized(&self) -> bool {
+        let check = CheckWarnings::in_text(&self.lines.only(&[Kind::Other]));
+        let has_warning = !check.open.is_empty() || check.has_disagreement || check.lacks_coverage;
+        has_warning || self.used(true, self.list.is_some()).is_some() || self.unused(true).is_some()
+    }
+
     fn unused(&self, has_state: bool) -> Option<LeftOut> {
         let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
             return Some(LeftOut::Outdated(self.name.clone()));
         }
-        if let (Some(file), None) = (self.deployment, self.used(true, has_reply)) {
+        if let Some(file) = self.deployment {
             return Some(LeftOut::Deployment(self.name.clone(), file));
         }
         let has_damaged_list = self.list.is_none()
@@ -211,6 +222,8 @@ pub struct Sorted {
     /// The parts of each file that count.
     pub used: Vec<(String, Vec<Part>)>,
     pub left_out: Vec<LeftOut>,
+    /// The files in which a reader has found something, whether that counts or not.
+    pub recognized: Vec<String>,
 }
 
 impl Material {
@@ -263,7 +276,9 @@ impl Material {
         cluster
             .sources
             .extend(self.files.iter().filter_map(excerpt));
+        let recognized = self.files.iter().filter(|file| file.is_recognized());
         Sorted {
+            recognized: recognized.map(|file| file.name.clone()).collect(),
             cluster,
             used,
             left_out,

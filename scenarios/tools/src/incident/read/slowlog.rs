@@ -1,15 +1,9 @@
 //! Reads the reply to `SLOWLOG GET`. We keep the name and the key of a command, and drop its values at once.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
-use redrill::internal::is_slowlog_client;
+use redrill::internal::slow_log::{MOST_WORDS, TIMES_S, is_client};
 use redrill_node::{Word, key_of_command};
-
-/// Unix times from 2001 to 2096.
-const TIMES_S: std::ops::Range<i64> = 1_000_000_000..4_000_000_000;
-
-/// A server keeps 32 words of a command. The client and its name follow.
-const MOST_WORDS: usize = 34;
 
 const LONGEST_NAME: usize = 32;
 const LONGEST_KEY: usize = 60;
@@ -134,7 +128,7 @@ fn command<'a>(id: &str, rest: &'a [&'a str]) -> &'a [&'a str] {
     let next_id = id.parse::<u64>().ok().and_then(|id| id.checked_sub(1));
     let own = &rest[..rest.len().min(MOST_WORDS)];
     let is_end = |index: &usize| match rest[*index..] {
-        [word, ..] if is_slowlog_client(word) => true,
+        [word, ..] if is_client(word) => true,
         ["", ""] => true,
         ["", "", id, time, length, ..] => head([id, time, length]).is_some(),
         [id, time, length, ..] => head([id, time, length]).is_some() && id.parse().ok() == next_id,
