@@ -14,6 +14,7 @@ use crate::import::facts::imported::Imported;
 use crate::import::facts::migrations::{Handover, Migration, Stage};
 
 const NO_MARK: &str = "A simulation of this cluster does not have a mark that is only left over.";
+const ONE_IMPORTER: &str = "A simulation of this cluster has only one importer for each slot.";
 const NO_HANDOVER: &str =
     "A simulation of this cluster does not have a slot that only its source has given away.";
 
@@ -39,11 +40,15 @@ pub(super) fn repair(
     migrations.retain(|migration, _| !lost.contains(&migration.target));
     let change = change(imported, migrations.iter())?;
     let cluster = Extended::of(drill, &diagnosis.real_names)?;
-    if migrations
+    let not_simulated = migrations
         .keys()
-        .any(|migration| migration.stage == Stage::Moved)
-    {
-        return Some(cluster.repair(change, None, Simulated::No(NO_MARK)));
+        .find_map(|migration| match migration.stage {
+            Stage::Moved => Some(NO_MARK),
+            Stage::Abandoned => Some(ONE_IMPORTER),
+            Stage::Open | Stage::Inherited => None,
+        });
+    if let Some(reason) = not_simulated {
+        return Some(cluster.repair(change, None, Simulated::No(reason)));
     }
     cluster.tried(change, None)
 }
@@ -90,10 +95,10 @@ fn change<'a>(
         if migration.stage == Stage::Inherited {
             check_other_masters(imported, migration, slots, &mut change);
         }
-        if migration.source == migration.target || migration.stage == Stage::Moved {
-            in_place.push(remove_marks(migration, slots));
-        } else {
+        if migration.moves_keys() {
             imports.push(Import::new(migration.source, migration.target, slots));
+        } else {
+            in_place.push(remove_marks(migration, slots));
         }
     }
     for next in open_slots::finish(&imports).iter().chain(&in_place) {

@@ -22,6 +22,8 @@ pub(crate) enum Stage {
     Inherited,
     /// The target owns the slots, and only a mark is left.
     Moved,
+    /// An abandoned migration has left keys on `target` too. `source` gets the slot first, and passes it on.
+    Abandoned,
 }
 
 pub(crate) struct Handover<'a> {
@@ -30,10 +32,31 @@ pub(crate) struct Handover<'a> {
     pub(crate) target: &'a str,
 }
 
+impl Migration<'_> {
+    /// Whether keys must change their master.
+    pub(crate) fn moves_keys(&self) -> bool {
+        self.source != self.target && self.stage != Stage::Moved
+    }
+
+    /// What is left of it after these migrations of its slot. Valkey drops the mark of an importer when the slot gets another
+    /// owner, so no later look would find its keys.
+    fn after(self, earlier: &[Self]) -> Option<Self> {
+        let Some(last) = earlier.last() else {
+            return Some(self);
+        };
+        let is_new = earlier.iter().all(|other| other.target != self.target);
+        (is_new && last.moves_keys() && self.moves_keys()).then_some(Self {
+            source: last.target,
+            stage: Stage::Abandoned,
+            ..self
+        })
+    }
+}
+
 impl Imported<'_> {
-    /// One for each slot that has an owner. If several nodes import a slot, the others are found when this one is closed.
+    /// In the order in which they can be finished. A slot without an owner has none.
     pub(crate) fn migrations(&self) -> IndexMap<Migration<'_>, SlotSet> {
-        let mut by_slot: IndexMap<Slot, Migration<'_>> = IndexMap::new();
+        let mut by_slot: IndexMap<Slot, Vec<Migration<'_>>> = IndexMap::new();
         // Clients use the target that the owner names, so its marks come first.
         let migrating = self.with_marks().flat_map(|named| {
             let marks = named.node.migrating.iter();
@@ -49,11 +72,16 @@ impl Imported<'_> {
             })
         });
         for (slot, migration) in migrating.chain(importing) {
-            by_slot.entry(slot).or_insert(migration);
+            let earlier = by_slot.entry(slot).or_default();
+            earlier.extend(migration.after(earlier));
         }
         let mut all: IndexMap<Migration<'_>, SlotSet> = IndexMap::new();
-        for (slot, migration) in by_slot {
-            all.entry(migration).or_default().insert(slot);
+        for turn in 0..by_slot.values().map(Vec::len).max().unwrap_or(0) {
+            for (slot, migrations) in &by_slot {
+                if let Some(migration) = migrations.get(turn) {
+                    all.entry(*migration).or_default().insert(*slot);
+                }
+            }
         }
         all
     }

@@ -74,6 +74,7 @@ move_keys() {
     [ "$key_names$replace" != "$last_round" ] ||
       refute "Some keys of slot $slot do not leave $giver." || return
     last_round=$key_names$replace seconds=$limit
+    has_room || return
     [ -z "$replace" ] || on "$target" save_twins || return
     node=$giver
     reply=$(printf '%s\n' "$key_names" | paste -d ' ' - - - - - - - - - - |
@@ -87,6 +88,32 @@ move_keys() {
     reply=$(printf '%s\n' "$reply" | grep -Ev '^(OK|NOKEY)$|BUSYKEY' || :)
     [ -z "$reply" ] || return 1
   done
+}
+# For $key_names. At its maxmemory, the target would evict keys of any slot, or
+# refuse all writes. It holds a key three times meanwhile: as a command, as a
+# value, and for its replicas. The source answers ASK for a key that has expired.
+has_room() {
+  [ "${ACCEPT_EVICTION-}" != yes ] || return 0
+  on "$target" info || return
+  found '^maxmemory:[1-9]' || return 0
+  room=$(printf '%s\n' "$reply" | awk -F : '
+    $1 == "maxmemory" || $1 == "mem_not_counted_for_evict" { room += $2 }
+    $1 == "used_memory" { room -= $2 }
+    END { printf "%.0f", room }')
+  node=$giver
+  reply=$(printf '%s\n' "$key_names" | sed 's/.*/MEMORY USAGE & SAMPLES 0/' |
+    converse | awk '$1 == "(integer)" { sum += $2; next }
+      $0 != "(nil)" && $2 != "ASK" { error = $0 }
+      END { if (error) print error; else printf "%.0f", 3 * sum }')
+  if found '^[0-9]+$'; then
+    [ "$reply" -gt "$room" ] || return 0
+    reply="They need $((reply - room)) bytes more."
+  else
+    reply="Their size is unknown: $reply."
+  fi
+  refute "$target may have no room below its maxmemory for the next keys of" \
+    "slot $slot. $reply Raise maxmemory there and on its replicas. If it is" \
+    'a cache that may evict keys, set ACCEPT_EVICTION=yes.'
 }
 # Clients have used the value on the source, so that one stays.
 save_twins() {

@@ -1,6 +1,7 @@
 //! What a change sends to the nodes, for people to read. The lines have prompts and placeholders, so that they cannot
 //! be pasted without the checks of the script.
 
+use redrill_node::SlotRange;
 use redrill_reports::diagnostics::{Sentence, sentence};
 
 use crate::advice::change::Change;
@@ -27,8 +28,8 @@ pub(super) fn outline(change: &Change) -> Vec<Sentence> {
             } else {
                 Sentence::node(&step.node)
             };
-            if let Action::Import { from, .. } = &step.action {
-                lines.extend(import(&prompt, from));
+            if let Action::Import { from, slots } = &step.action {
+                lines.extend(import(&prompt, from, slots));
             }
             lines.extend(command(&step).map(|command| sentence!("{}> {}", prompt, command)));
         }
@@ -37,23 +38,18 @@ pub(super) fn outline(change: &Change) -> Vec<Sentence> {
 }
 
 /// For each slot.
-fn import(target: &Sentence, source: &str) -> [Sentence; 4] {
+fn import(target: &Sentence, source: &str, slots: &[SlotRange]) -> [Sentence; 5] {
     let source = Sentence::node(source);
+    let set = match slots {
+        [only] if only.count() == 1 => format!("CLUSTER SETSLOT {}", only.first),
+        _ => "CLUSTER SETSLOT <slot>".to_owned(),
+    };
     [
-        sentence!(
-            "{}> CLUSTER SETSLOT <slot> IMPORTING <id of source>",
-            target
-        ),
-        sentence!(
-            "{}> CLUSTER SETSLOT <slot> MIGRATING <id of target>",
-            source
-        ),
+        sentence!("{}> {set} IMPORTING <id of source>", target),
+        sentence!("{}> {set} MIGRATING <id of target>", source),
         sentence!("{}> MIGRATE <each key of CLUSTER GETKEYSINSLOT>", source),
-        sentence!(
-            "{}, {}> CLUSTER SETSLOT <slot> NODE <id of target>",
-            target,
-            source
-        ),
+        sentence!("{}> {set} NODE <id of target>", target),
+        sentence!("{}> {set} NODE <id of target>", source),
     ]
 }
 
