@@ -17,6 +17,7 @@ use crate::diagnosis::damaged_nodes::{Damage, DamageRule};
 use crate::diagnosis::outage::{Reason, Unless};
 use crate::diagnosis::phrases::{some_of, warning};
 use crate::import::facts::imported::{Imported, NamedNode};
+use crate::import::read::cluster_check_warnings::Mark;
 use crate::import::read::node_line;
 
 pub(crate) const RULE: DamageRule = DamageRule {
@@ -66,7 +67,9 @@ fn misdirected(imported: &Imported<'_>) -> SlotSet {
             target.is_lost || target.master.is_some() || has_told && !imports
         })
     };
-    moving.filter(is_broken).map(|(slot, _)| *slot).collect()
+    let mut slots = imported.known.check.only(Mark::Migrating);
+    slots.insert_all(&moving.filter(is_broken).map(|(slot, _)| *slot).collect());
+    slots
 }
 
 /// The nodes are not asked at the same moment, so a resharding can look like this for an instant.
@@ -135,6 +138,21 @@ fn targets<'a>(imported: &'a Imported<'_>) -> impl Iterator<Item = Option<&'a Na
     moving.map(|(_, target)| imported.find(*target))
 }
 
+fn has_import_that_the_owner_lacks(imported: &Imported<'_>) -> bool {
+    let known = imported.known;
+    let mut imports = imported
+        .nodes
+        .iter()
+        .flat_map(|named| &named.node.importing);
+    let is_in_lists = imports.any(|(slot, source)| {
+        let own = known.view_of(*source).and_then(|view| view.line(*source));
+        own.is_some_and(|own| {
+            own.slots.contains(*slot) && own.migrating.iter().all(|(marked, _)| marked != slot)
+        })
+    });
+    is_in_lists || !known.check.only(Mark::Importing).is_empty()
+}
+
 /// Also those that no drill can have, such as an import of a slot without an owner.
 pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     let mut slots = SlotSet::new();
@@ -166,6 +184,11 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     if lacks_target {
         open = open.consequence(
             "Its target is down, so clients fail for the keys that have moved, and for new ones.",
+        );
+    }
+    if imported.known.asked.is_none() && has_import_that_the_owner_lacks(imported) {
+        open = open.consequence(
+            "The owner sends no client to the importer. If keys have moved already, clients cannot read them.",
         );
     }
     (!open.nodes.is_empty()).then_some(open)

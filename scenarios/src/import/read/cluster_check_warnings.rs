@@ -8,6 +8,8 @@ use super::{node_line, pasted};
 #[derive(Clone, Default, Debug)]
 pub(crate) struct CheckWarnings {
     pub(crate) open: Vec<OpenSlots>,
+    /// Whether the paste goes on to the line after the last of them.
+    has_all_open: bool,
     /// The nodes do not agree about the owners of slots, or several masters have keys of one.
     pub(crate) has_disagreement: bool,
     /// It has reached no master for some slots.
@@ -19,6 +21,12 @@ pub(crate) struct OpenSlots {
     pub(crate) address: String,
     pub(crate) is_importing: bool,
     pub(crate) slots: SlotSet,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Mark {
+    Migrating,
+    Importing,
 }
 
 impl CheckWarnings {
@@ -48,11 +56,29 @@ impl CheckWarnings {
         open.retain(|warning| !warning.slots.is_empty());
         Self {
             open,
+            has_all_open: words.contains("The following slots are open"),
             lacks_coverage: words.contains("[ERR] Not all 16384 slots")
                 && !words.contains("Covering slot"),
             has_disagreement: words.contains("[ERR] Nodes don't agree")
                 || words.contains("[WARNING] Slot "),
         }
+    }
+
+    /// The slots that have this mark, and not the other one on any node that has answered.
+    pub(crate) fn only(&self, mark: Mark) -> SlotSet {
+        let marked = |is_importing| -> SlotSet {
+            let open = self
+                .open
+                .iter()
+                .filter(|open| open.is_importing == is_importing);
+            open.flat_map(|open| open.slots.iter()).collect()
+        };
+        if !self.has_all_open {
+            return SlotSet::new();
+        }
+        let mut slots = marked(mark == Mark::Importing);
+        slots.remove_all(&marked(mark != Mark::Importing));
+        slots
     }
 
     pub(crate) fn open_on(&self, node: &SavedNode) -> impl Iterator<Item = &OpenSlots> {

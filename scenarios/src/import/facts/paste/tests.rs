@@ -58,7 +58,7 @@ proptest! {
         (start, line_end) in proptest::sample::select(vec![("", "\n"), ("", "\r\n"), ("", "\n> "), ("", "\n\n"), ("**", "**\n**")]),
     ) {
         let text: String = parts.iter().zip(between).map(|(part, prose)| format!("{part}{prose}\n")).collect();
-        let Sorted { cluster, used, left_out } = sorted(&(start.to_owned() + &text.replace('\n', line_end)));
+        let Sorted { cluster, used, left_out, .. } = sorted(&(start.to_owned() + &text.replace('\n', line_end)));
         prop_assert_eq!(&used[0].1, &[Part::List, Part::ClusterInfo, Part::Info, Part::Settings]);
         prop_assert!(left_out.is_empty() && cluster.doubts.is_empty());
         prop_assert_eq!(cluster.nodes.len(), 6);
@@ -222,9 +222,70 @@ fn a_config_set_in_the_slow_log_is_no_running_setting() {
     for entry in [raw, printed, of_hash] {
         let cluster = sorted(&format!("{entry}cluster-node-timeout\n2000\n")).cluster;
         assert_eq!(cluster.running("appendonly").value(), None, "{entry}");
+        assert_eq!(config_file::reply(entry), None, "{entry}");
         assert_eq!(
             cluster.running("cluster-node-timeout").value(),
             Some("2000")
+        );
+    }
+}
+
+#[test]
+fn the_hash_of_a_script_in_the_slow_log_is_no_damaged_node() {
+    let entry = format!(
+        "505\n1799505938\n7408074\nevalsha\n{}\n1\nkey\n192.0.2.9:5\n\n",
+        id(9)
+    );
+    for (text, nodes) in [
+        (entry.clone(), 0),
+        (list(&[]) + &entry, 6),
+        (entry + &list(&[]), 6),
+    ] {
+        let sorted = sorted(&text);
+        assert!(sorted.left_out.is_empty(), "{text}");
+        assert_eq!(sorted.cluster.nodes().len(), nodes);
+    }
+}
+
+#[test]
+fn a_manifest_is_named_and_gives_no_setting() {
+    let manifest =
+        "apiVersion: v1\nkind: ConfigMap\ndata:\n  redis.conf: |\n    cluster-node-timeout 15000\n";
+    let sorted = sorted(manifest);
+    assert!(matches!(sorted.left_out[..], [LeftOut::Deployment(..)]));
+    assert_eq!(
+        sorted.cluster.next_start("cluster-node-timeout").value(),
+        None
+    );
+}
+
+#[test]
+fn a_whole_check_with_a_migration_that_no_node_imports_is_an_outage() {
+    let migrating = "[WARNING] Node 10.0.0.1:6379 has slots in migrating state 7.\n";
+    let importing = "[WARNING] Node 10.0.0.2:6379 has slots in importing state 7.\n";
+    let end = "[WARNING] The following slots are open: 7.\n";
+    for (lines, is_down) in [
+        (&[migrating, end][..], true),
+        (&[migrating], false),
+        (&[migrating, importing, end], false),
+    ] {
+        let known = sorted(&(list(&[]) + &check(&lines.concat()))).cluster;
+        let outage = known.diagnose(&[]).unwrap().diagnosis.outage;
+        let is_of_slot = outage
+            .is_some_and(|outage| outage.code == redrill_reports::diagnostics::codes::OPEN_SLOTS);
+        assert_eq!(is_of_slot, is_down, "{lines:?}");
+    }
+}
+
+#[test]
+fn other_replies_with_times_hide_no_later_line() {
+    let of_call = "192.0.2.1:7000: 1799505938\n".repeat(3);
+    for reply in ["1799505938\n7408\n", "fork\n1799505938\n25\n30\n", &of_call] {
+        let text = format!("{}{reply}{CLUSTER_INFO}\n", list(&[]));
+        assert_eq!(
+            sorted(&text).used[0].1,
+            [Part::List, Part::ClusterInfo],
+            "{reply}"
         );
     }
 }
