@@ -121,11 +121,9 @@ fn answer(address: &str, access: &Access) -> NodeAnswers {
         read_settings(&mut connection, &mut answers);
         info?;
         measure_writes(&mut connection, &mut answers, started)?;
-        answers.holds_back_probe = answers.key_to_probe().and_then(|key| {
-            let probe = Connection::open(address, access).ok()?;
-            probe
-                .holds_back(Question::Cardinality(&key), &mut connection)
-                .ok()
+        answers.holds_back_probe = answers.key_to_probe().map(|key| {
+            let probe = Connection::open(address, access)?;
+            probe.holds_back(Question::Cardinality(&key), &mut connection)
         });
         Ok(())
     });

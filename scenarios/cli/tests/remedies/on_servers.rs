@@ -419,6 +419,47 @@ fn a_slot_is_closed_with_all_its_keys_after_a_stop_and_behind_a_password() {
 }
 
 #[test]
+fn one_script_collects_the_keys_of_a_slot_that_two_masters_import() {
+    needs!(RedisServer);
+    let cluster = Cluster::start();
+    cluster.open_slot(&ODD_KEYS[3..]);
+    cluster.set_slot(2, "IMPORTING", 0);
+    cluster.set_slot(0, "MIGRATING", 2);
+    let (port, key) = (cluster.ports[2], ODD_KEYS[0]);
+    let command = format!("MIGRATE 127.0.0.1 {port} {key} 0 5000");
+    assert_eq!(cluster.send(0, &command), "OK");
+    assert!(cluster.incident(&[2], &[]).contains(REPAIR));
+    cluster.passes(&[]);
+    assert_eq!(cluster.odd_values(), ["first"; 5]);
+}
+
+#[test]
+fn no_key_moves_to_a_target_that_would_evict_others_for_it() {
+    needs!(RedisServer);
+    let cluster = Cluster::start();
+    // A sample of its first items would call this list small.
+    let fill = "for i = 1, 2080 do redis.call('RPUSH', KEYS[1], string.rep('x', i > 2000 and 100000 or 20)) end";
+    cluster.send(0, &format!("EVAL \"{fill}\" 1 {{b}}large"));
+    cluster.send(0, "DEBUG SET-ACTIVE-EXPIRE 0");
+    assert_eq!(cluster.send(0, "SET {b}expired x PX 1"), "OK");
+    cluster.open_slot(&ODD_KEYS[3..]);
+    cluster.send(1, "CONFIG SET maxmemory 6mb maxmemory-policy allkeys-lru");
+    assert!(cluster.incident(&[2], &[]).contains(REMEDY));
+    let run = || {
+        let mut script = Command::new("sh");
+        let script = script.arg(REMEDY);
+        script.current_dir(cluster.folder.path()).output().unwrap()
+    };
+    let said = String::from_utf8(run().stderr).unwrap();
+    assert!(said.contains("ACCEPT_EVICTION"), "{said}");
+    assert!(cluster.send(1, "INFO stats").contains("evicted_keys:0"));
+    cluster.send(1, "CONFIG SET maxmemory 64mb");
+    assert!(run().status.success());
+    assert_eq!(cluster.odd_values(), ["first"; 5]);
+    assert_eq!(cluster.send(1, "LLEN {b}large"), "2080");
+}
+
+#[test]
 fn a_slot_that_only_its_source_has_given_away_goes_to_its_keys() {
     needs!(RedisServer);
     let cluster = Cluster::start();
@@ -448,4 +489,7 @@ fn a_pause_of_writes_is_an_outage_and_a_client_in_blpop_is_none() {
         cluster.ports[1]
     );
     assert!(out.contains(&paused), "{out}");
+    cluster.send(1, "ACL SETUSER default -pfcount");
+    let out = cluster.incident(&[2], &[]);
+    assert!(!out.starts_with("OK") && out.contains("PFCOUNT"), "{out}");
 }

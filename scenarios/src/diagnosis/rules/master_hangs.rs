@@ -1,7 +1,7 @@
 //! ## master-hangs
 //!
-//! Connections to a node open, but it does not answer. Its process exists: it is stopped, swaps, waits for its disk, or
-//! runs a slow command. It still has its keys in memory, so look at the process before you promote a replica.
+//! Connections to a node open, but it does not answer. Its process exists: it is stopped, swaps, waits for its disk, runs a
+//! slow command, or has paused all clients with `CLIENT PAUSE`. It still has its keys in memory, so look at the process before you promote a replica.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_sim::judge::cluster_state::Process;
@@ -56,7 +56,17 @@ pub(crate) fn find(imported: &Imported<'_>) -> Option<Diagnostic> {
     })?;
     let title = title(&hanging);
     let step = "Look at the process: it may be stopped (kill -CONT), swap, or wait for its disk";
+    let is_master = |name: &&str| {
+        let mut nodes = imported.nodes.iter();
+        nodes.any(|named| named.name == *name && named.owns_slots())
+    };
+    let has_master = hanging.iter().any(is_master);
     let mut found = warning(codes::MASTER_HANGS, title).nodes(hanging);
+    if has_master {
+        found = found.consequence(
+            "The clients of such a master wait too. If no failover follows, its peers still hear from it, as during a CLIENT PAUSE.",
+        );
+    }
     let beside = imported.frozen_beside_restarted();
     found
         .next_steps

@@ -21,7 +21,7 @@ pub struct Checked {
     pub sentence: Option<String>,
     /// What is not known. Its title is a sentence too.
     pub gap: Option<Diagnostic>,
-    /// Clients of a master are blocked, and nothing shows whether that is a pause of all writes.
+    /// A master has refused our probe or has blocked clients, and nothing rules out a pause of all writes.
     pub may_be_paused: bool,
 }
 
@@ -33,7 +33,7 @@ pub(crate) fn checked(imported: &Imported<'_>, has_signs: bool) -> Checked {
     let mut disagreements = imported.disagreements.iter();
     let are_all_known = disagreements.all(|found| found.mistake != Mistake::Unknown);
     let has_heirs = are_all_known && owners().all(|master| state.is_protected(master));
-    let mut replies = imported.known.answers.values();
+    let mut replies = imported.known.all_answers();
     let may_be_paused = replies.any(|answers| answers.is_master() && answers.may_be_paused());
     let facts = [
         (
@@ -72,7 +72,10 @@ fn gap(imported: &Imported<'_>, may_be_paused: bool) -> Option<Diagnostic> {
     });
     let missing: BTreeSet<Missing> = each.collect();
     let mut subjects: Vec<_> = missing.into_iter().map(subject).collect();
-    if may_be_paused {
+    let mut answers = imported.known.all_answers();
+    if answers.any(|answers| matches!(answers.holds_back_probe, Some(Err(_)))) {
+        subjects.push("whether each master takes writes, because PFCOUNT has failed");
+    } else if may_be_paused {
         subjects.push("whether the blocked clients wait for a CLIENT PAUSE");
     }
     let step = match imported.known.asked {

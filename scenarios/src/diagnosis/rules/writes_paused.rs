@@ -1,7 +1,7 @@
 //! ## writes-paused
 //!
 //! A master holds back all writes: because of `CLIENT PAUSE`, a manual failover, a shutdown, or the end of an atomic slot
-//! migration. All but the first end within seconds. `CLIENT UNPAUSE` ends a `CLIENT PAUSE`, but first find out who has sent it:
+//! migration. All but the first end within seconds. `CLIENT UNPAUSE` ends a pause of writes, but first find out who has sent it:
 //! a backup or a switchover may rely on it.
 //!
 //! Valkey 8.1 and later show a pause in `INFO`. Other servers get a `PFCOUNT` of a key that does not exist, which only reads

@@ -25,9 +25,9 @@ pub struct NodeAnswers {
     /// Whether it answers `BUSY`.
     #[doc(hidden)]
     pub is_busy: bool,
-    /// Whether it has held back the read of [`Self::key_to_probe`]. `None` if it was not asked, or has refused.
+    /// Whether it has held back the read of [`Self::key_to_probe`]. `None` if it was not asked.
     #[doc(hidden)]
-    pub holds_back_probe: Option<bool>,
+    pub holds_back_probe: Option<Result<bool, String>>,
     /// The reply to `CLUSTER NODES`, until it is joined with those of the other nodes.
     pub(crate) list: Option<String>,
     /// The replication offsets in the last packets of its peers, from `CLUSTER SHARDS`.
@@ -184,14 +184,14 @@ impl NodeAnswers {
     pub(crate) fn is_paused(&self) -> bool {
         self.field("paused_actions")
             .is_some_and(|actions| actions != "none")
-            || self.holds_back_probe == Some(true)
+            || self.holds_back_probe == Some(Ok(true))
     }
 
-    /// Whether clients are blocked, and nothing shows if that is by a pause or in a command such as `BLPOP`.
+    /// Whether the probe has failed, or clients are blocked and nothing shows if that is in a command such as `BLPOP`.
     pub(crate) fn may_be_paused(&self) -> bool {
-        self.field("paused_actions").is_none()
-            && self.holds_back_probe.is_none()
-            && self.number("blocked_clients") > Some(0.0)
+        let has_blocked_clients = self.number("blocked_clients") > Some(0.0);
+        let probe = self.holds_back_probe.as_ref();
+        self.field("paused_actions").is_none() && probe.map_or(has_blocked_clients, Result::is_err)
     }
 
     /// The name of an unused key in its own slots, if it is a master whose `INFO` cannot show a pause.
