@@ -41,6 +41,8 @@ pub(crate) enum Unless {
     Migration,
     UnlistedReplica,
     ItPasses,
+    /// That is certain.
+    MarkExpires,
     NodesRun,
     NodesMeet,
 }
@@ -57,6 +59,7 @@ impl Unless {
             Self::Migration => "a spare replica migrates from another master",
             Self::UnlistedReplica => "a replica runs that the list lacks",
             Self::ItPasses => "this lasts only a moment",
+            Self::MarkExpires => "a FAIL mark expires",
             Self::NodesRun => "its nodes do run",
             Self::NodesMeet => "nodes that have just started find each other",
         }
@@ -108,6 +111,13 @@ pub(crate) fn reasons(imported: &Imported<'_>, cluster: &Cluster<'_>) -> Vec<Rea
 
 /// One certain reason is enough to say that the cluster stays down.
 fn prospect(reasons: &[Reason]) -> String {
+    if !reasons.is_empty()
+        && reasons
+            .iter()
+            .all(|reason| reason.unless == [Unless::MarkExpires])
+    {
+        return "That ends by itself.".to_owned();
+    }
     let mut text = "This cluster cannot recover by itself".to_owned();
     if reasons.iter().all(|reason| !reason.unless.is_empty()) {
         let exceptions: IndexSet<_> = reasons.iter().flat_map(|reason| &reason.unless).collect();

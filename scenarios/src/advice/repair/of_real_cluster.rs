@@ -15,7 +15,9 @@ use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::rules::disagreements::{end_of_imports, return_of_forgotten};
 use crate::advice::rules::{returns, unowned_slots};
 use crate::diagnosis::of_real_cluster::Diagnosis;
-use crate::diagnosis::rules::{all_stopped, master_hangs, min_replicas, open_slots};
+use crate::diagnosis::rules::{
+    all_stopped, master_hangs, min_replicas, nodes_disagree, open_slots,
+};
 use crate::drill::written::NewDrill;
 use crate::import::facts::imported::{Imported, NamedNode};
 use crate::layout::Layout;
@@ -276,7 +278,8 @@ fn further_steps(imported: &Imported<'_>, way: &Way, repairs_slots: bool) -> Vec
 fn without_script(imported: &Imported<'_>) -> Option<Vec<NextStep>> {
     let words = master_hangs::way_out(imported)
         .or_else(|| unowned_slots::obstacle(imported))
-        .or_else(|| min_replicas::way_out(&imported.state));
+        .or_else(|| min_replicas::way_out(&imported.state))
+        .or_else(|| nodes_disagree::way_out(imported));
     if let Some(step) = words
         .map(NextStep::new)
         .or_else(|| open_slots::way_out(imported))

@@ -32,14 +32,27 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         .iter()
         .filter(|found| explains_stop(&imported.state, found));
     let each = stopping.take(MOST_REASONS).map(|found| {
-        let unless = if found.mistake == Mistake::Unknown {
-            Unless::Gossip
-        } else {
-            Unless::ItPasses
+        let unless = match found.mistake {
+            Mistake::Unknown => Unless::Gossip,
+            Mistake::StillMarked => Unless::MarkExpires,
+            Mistake::Unreachable | Mistake::Slots | Mistake::Role | Mistake::Disconnected => {
+                Unless::ItPasses
+            }
         };
         Reason::new(codes::NODES_DISAGREE, sentence(imported, found), [unless])
     });
     each.chain(split_brain(imported)).collect()
+}
+
+/// `None` unless the lists differ only in FAIL marks that end by themselves.
+pub(crate) fn way_out(imported: &Imported<'_>) -> Option<Sentence> {
+    let found = &imported.disagreements;
+    let are_marks = found
+        .iter()
+        .all(|each| each.mistake == Mistake::StillMarked);
+    (are_marks && !found.is_empty()).then(|| {
+        "Wait, and ask again. The FAIL mark of a master that answers ends two node-timeouts after it was set".into()
+    })
 }
 
 /// A replaced master that is cut off usually loses its quorum, and refuses its clients. It does not if its own list still
@@ -232,6 +245,13 @@ fn sentence(imported: &Imported<'_>, found: &Disagreement) -> Sentence {
     match found.mistake {
         Mistake::Unreachable => {
             sentence!("{} {run}, but cannot be reached by {}", subjects, observers)
+        }
+        Mistake::StillMarked => {
+            sentence!(
+                "{} {run} again, but with a FAIL mark from {}",
+                subjects,
+                observers
+            )
         }
         Mistake::Unknown => {
             sentence!(

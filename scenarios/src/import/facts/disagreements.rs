@@ -12,6 +12,8 @@ use crate::import::read::node_line::SILENT;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Mistake {
     Unreachable,
+    /// The node answers again, but a FAIL mark on a master with slots lasts for two node-timeouts.
+    StillMarked,
     Unknown,
     /// The line lacks slots that the node claims.
     Slots,
@@ -95,7 +97,11 @@ fn compare(own: &SavedNode, line: Option<&SavedNode>) -> Option<(Mistake, SlotSe
         return Some((Mistake::Unknown, SlotSet::new()));
     };
     let missing = missing_slots(own, line);
-    let mistake = if line.flags.intersects(SILENT) {
+    let has_answered = line.link_up && line.ping_sent_ms == 0 && line.pong_received_ms > 0;
+    let mistake = if line.flags.contains(NodeFlags::FAIL) && has_answered && !line.slots.is_empty()
+    {
+        Mistake::StillMarked
+    } else if line.flags.intersects(SILENT) {
         Mistake::Unreachable
     } else if !missing.is_empty() {
         Mistake::Slots
