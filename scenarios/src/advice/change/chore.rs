@@ -33,8 +33,12 @@ pub(crate) enum Kind {
     Start(Option<DataFile>),
     /// Before a start whose `redis.conf` has a lower limit than this one, in bytes.
     KeepMaxmemory(u64),
+    /// Before a start whose `appendonly` is only that of other nodes.
+    ConfirmAppendonly,
     /// Ends a hold.
     Release,
+    /// For a repair that starts the only nodes which an earlier answer has held.
+    EnableRestarts,
     /// For a master that the others have forgotten. It would still believe that it owns its slots.
     NeverStart,
     /// Restores a setting whose change has ended the outage. `when` completes "When".
@@ -178,6 +182,10 @@ impl Chore {
                  evict keys",
                 names
             ),
+            Kind::ConfirmAppendonly => sentence!(
+                "Make sure that {} ran with the same appendonly as the running nodes. Otherwise ask again without --keep",
+                names
+            ),
             Kind::Release if is_one => sentence!(
                 "Now {} may start. It resyncs from its master. {ENABLE_RESTARTS}",
                 names
@@ -186,6 +194,7 @@ impl Chore {
                 "Now {} may start. They resync from their master. {ENABLE_RESTARTS}",
                 names
             ),
+            Kind::EnableRestarts => ENABLE_RESTARTS.into(),
             Kind::NeverStart => sentence!(
                 "Never start {} with {its} old nodes.conf again: the other nodes have forgotten that id",
                 names

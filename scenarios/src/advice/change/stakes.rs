@@ -107,6 +107,13 @@ impl Change {
         self.tasks.iter().any(|task| task.has(node, Act::is_start))
     }
 
+    fn started_from_files(&self) -> impl Iterator<Item = &str> {
+        let starts = self
+            .acts()
+            .filter(|(_, act)| matches!(act, Act::ByHand(Work::StartFrom(_))));
+        starts.map(|(node, _)| node)
+    }
+
     /// One start can bring up a whole host, so it counts as the start of all nodes.
     fn first_start(&self) -> Option<usize> {
         let mut tasks = self.tasks.iter();
@@ -189,7 +196,8 @@ impl Change {
         self.insert_chores(BEGINNING, first.into_iter().flatten().collect(), confirms);
         let last = [
             Chore::of(Kind::SaveFiles, &unsaved),
-            Chore::of(Kind::Release, stopped.difference(&stakes.forgotten)),
+            Chore::of(Kind::Release, stopped.difference(&stakes.forgotten))
+                .or_else(|| Chore::of(Kind::EnableRestarts, self.started_from_files())),
             Chore::of(Kind::NeverStart, stopped.intersection(&stakes.forgotten)),
         ];
         self.afterwards.splice(..0, last.into_iter().flatten());

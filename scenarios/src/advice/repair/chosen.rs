@@ -268,8 +268,10 @@ impl<'a> Chosen<'a> {
     fn are_masters_apart(&self) -> bool {
         self.imported.disagreements.iter().any(|found| {
             let mut subjects = found.subjects.iter();
-            matches!(found.mistake, Mistake::Unreachable | Mistake::Unknown)
-                && subjects.any(|node| self.imported.nodes[*node].owns_slots())
+            matches!(
+                found.mistake,
+                Mistake::Unreachable | Mistake::StillMarked | Mistake::Unknown
+            ) && subjects.any(|node| self.imported.nodes[*node].owns_slots())
         })
     }
 
@@ -326,6 +328,7 @@ impl<'a> Chosen<'a> {
             is_loading: copy.is_loading,
             is_exposed: self.is_exposed(shard, copy),
             was_master: copy.holder == Holder::FormerMaster,
+            is_kept_unseen: shard.named.is_some() && copy.has_unseen_files(),
             may_have_keys: !copy.is_empty(),
             count: self.imported.count(copy).filter(|_| keeps_all),
             position,

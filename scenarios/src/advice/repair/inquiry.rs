@@ -142,12 +142,12 @@ impl Open {
         }
     }
 
-    fn precautions(&self, imported: &Imported<'_>) -> Vec<NextStep> {
+    fn precautions(&self, imported: &Imported<'_>, bar: Option<NextStep>) -> Vec<NextStep> {
         let mut held = guard::hold(imported, &self.not_to_start);
         if self.missing(imported) == Some(Missing::Answers) {
             held.extend(guard::save(imported, &self.not_to_start));
-            held.extend(frozen::bar(imported, &self.silent).set);
         }
+        held.extend(bar);
         let loading = imported.names(self.loading_masters.iter().copied());
         let kill = (!loading.is_empty()).then(|| {
             sentence!(
@@ -295,9 +295,13 @@ impl Inquiry {
         let mut steps = Vec::new();
         steps.extend(missing.map(|missing| open.step_for(missing, imported)));
         steps.extend(open.by_hand.clone());
-        if missing == Some(Missing::Answers) {
-            steps.extend(frozen::bar(imported, &open.silent).lift);
-        }
+        // Before we have asked them, all nodes are silent.
+        let bar = if imported.known.asked.is_some() {
+            frozen::bar(imported, &open.silent)
+        } else {
+            frozen::Bar::default()
+        };
+        steps.extend(bar.lift);
         let first = if steps.is_empty() {
             // Otherwise the repair has this step.
             let seeks_master =
@@ -312,7 +316,7 @@ impl Inquiry {
                 .chain(unowned_slots::if_forgotten(imported))
                 .collect()
         } else {
-            open.precautions(imported)
+            open.precautions(imported, bar.set)
         };
         if missing != Some(Missing::Look) {
             open.files.clear();

@@ -122,6 +122,23 @@ fn chores_before(change: &Change) -> Vec<Chore> {
     chores
 }
 
+/// Whoever has read only the result may start a node before the script asks for it.
+fn appendonly_of_starts(change: &Change) -> Sentence {
+    let each = change.acts().filter_map(|(node, act)| {
+        let Act::ByHand(work) = act else { return None };
+        let value = if work.file()?.appendonly()? {
+            "yes"
+        } else {
+            "no"
+        };
+        Some(sentence!(
+            ". {} must start with appendonly {value}",
+            Sentence::node(node)
+        ))
+    });
+    Sentence::join(each, "")
+}
+
 fn action(change: &Change) -> Sentence {
     let mut acts = change.acts();
     let has_turns = acts.any(|(_, act)| {
@@ -136,8 +153,9 @@ fn action(change: &Change) -> Sentence {
         }
         Some(title) => sentence!("{}. Run the script, and wait for its end", title),
         None if has_turns => sentence!(
-            "Run the script. It tells you when to stop or start a node, and does the rest, in this order: {}",
-            change.title
+            "Run the script. It tells you when to stop or start a node, and does the rest, in this order: {}{}",
+            change.title,
+            appendonly_of_starts(change)
         ),
         None => sentence!("{}. Run the script, and wait for its end", change.title),
     }

@@ -295,6 +295,15 @@ fn a_start_is_compared_with_a_running_node_if_none_has_told_its_appendonly() {
 }
 
 #[test]
+fn a_repair_that_starts_the_last_stopped_node_enables_its_automatic_restart_again() {
+    const ENABLE: &str = "Enable each automatic restart";
+    let known = beside_lone_master([Some(0); 2]);
+    let examined = known.examine("made", &[]).unwrap();
+    says(&examined.repair_scripts()[0], ENABLE);
+    assert_eq!(way(&known).matches(ENABLE).count(), 1);
+}
+
+#[test]
 fn a_start_waits_for_a_look_if_the_nodes_differ_in_appendonly() {
     let way = way(&beside_lone_master([Some(0), Some(1)]));
     says(&way, "Look at the files of m3");
@@ -393,4 +402,33 @@ fn the_copy_of_a_replaced_master_is_kept_only_on_request_and_once_its_shard_is_k
 fn a_list_alone_stops_no_master_for_the_copy_of_one_that_it_has_replaced() {
     let mut known = cluster(&with_former_master(&list(&[])));
     says(&known.tell(&[id(4)], &[]).unwrap_err(), "Give it HOST:PORT");
+}
+
+#[test]
+fn a_result_whose_script_asks_for_the_start_names_its_appendonly() {
+    let look = "slot=0 snapshot-keys=500 snapshot-time=900";
+    let kept = told(with_looks(after_failover(), &[(4, look)]), &[&id(4)], &[]);
+    says(&way(&kept), "r1 must start with appendonly no");
+}
+
+#[test]
+fn a_start_says_that_its_appendonly_is_assumed_if_keep_has_skipped_the_look() {
+    const ASSUMED: &str = "Make sure that m3 ran with the same appendonly";
+    let both_down = cluster(&list(&[(3, ",fail"), (6, ",fail")]));
+    let known = with_info(both_down, 1, "role:master aof_enabled:0");
+    let kept = |known| way(&told(known, &["m3"], &[]));
+    says_in_order(&kept(known.clone()), &[ASSUMED, "Start the master m3"]);
+    let seen = with_looks(known, &[(3, "snapshot-keys=5 snapshot-time=900")]);
+    assert!(!kept(seen).contains(ASSUMED));
+}
+
+#[test]
+fn the_keys_of_an_heir_are_counted_before_those_of_an_open_slot_leave_it() {
+    let importing = format!("5461-10922 [7-<-{}]", id(1));
+    let text = list(&[(1, ",fail"), (3, ",fail")]).replace("5461-10922", &importing);
+    let text = text
+        .replace("myself,", "")
+        .replacen(" master ", " myself,master ", 1);
+    let known = told(cluster(&text), &[], &["m1", "m3"]);
+    says_in_order(&script(&known), &["FAILOVER", "compare_keys", "move_slots"]);
 }

@@ -12,7 +12,7 @@ use super::returns::start_and_meet;
 use crate::advice::change::act::{Kept, NO_FAILOVER, Setting};
 use crate::advice::change::chore::{Chore, Kind};
 use crate::advice::change::step::{Action, Fact, Step};
-use crate::advice::change::{Act, Change, Work};
+use crate::advice::change::{Act, Change, Task, Work};
 use crate::import::facts::copies::Count;
 use crate::import::facts::copies::data_file::DataFile;
 use crate::import::read::look::Position;
@@ -93,6 +93,8 @@ pub(crate) struct Heir {
     pub(crate) is_exposed: bool,
     /// It starts as a master, and hears only from its peers that it was replaced.
     pub(crate) was_master: bool,
+    /// The operator has chosen it without a look at its files.
+    pub(crate) is_kept_unseen: bool,
     pub(crate) may_have_keys: bool,
     /// As in the table of copies.
     pub(crate) count: Option<Count>,
@@ -301,22 +303,14 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
         Act::until_serving()
     };
     change.on_each(rivals(layout, restores), [before_release, bar("no")]);
-    for heir in heirs() {
-        let name = layout.name(heir.node);
-        let compare = Step::new(
-            name,
-            Action::CompareKeys {
-                in_table: heir.count,
-            },
-        );
-        change.on(name, [Act::Repair(compare)]);
-    }
+    count_keys(layout, heirs(), &mut change);
     // The rules of a run name all other nodes of a shard. We know which ones may start, and which may have more.
     change.stakes.memory.clear();
     change.stakes.files.clear();
     change.stakes.must_not_run.clear();
     save_heirs(layout, restores, &mut change);
     keep_maxmemory(layout, restores, &mut change);
+    confirm_appendonly(layout, restores, &mut change);
     for restore in restores {
         add_saves(layout, restore, &mut change);
         add_stakes(layout, restore, &mut change);
@@ -336,6 +330,35 @@ pub(crate) fn finish(layout: &Layout, all: &Restores, mut change: Change) -> Cha
     titles.extend(Some(change.title).filter(|title| !title.is_empty()));
     change.title = Sentence::join(titles, ". ");
     change.with_precautions()
+}
+
+/// `--keep` skips the look that would show which file an heir has written.
+fn confirm_appendonly(layout: &Layout, restores: &[Restore], change: &mut Change) {
+    let assumed = started(restores).filter(|(_, heir, work)| {
+        heir.is_kept_unseen && work.file().and_then(DataFile::appendonly).is_some()
+    });
+    let names: Vec<&str> = assumed.map(|(_, heir, _)| layout.name(heir.node)).collect();
+    change.save_before(
+        names.first().copied(),
+        Chore::of(Kind::ConfirmAppendonly, names),
+    );
+}
+
+/// As late as possible, but before the keys of an open slot leave an heir.
+fn count_keys<'a>(layout: &Layout, heirs: impl Iterator<Item = &'a Heir>, change: &mut Change) {
+    let moves_keys = |task: &Task| {
+        task.acts
+            .iter()
+            .any(|act| matches!(act, Act::Import { .. }))
+    };
+    let place = change.tasks.iter().position(moves_keys);
+    let later = change.tasks.split_off(place.unwrap_or(change.tasks.len()));
+    for heir in heirs {
+        let (name, in_table) = (layout.name(heir.node), heir.count);
+        let compare = Step::new(name, Action::CompareKeys { in_table });
+        change.on(name, [Act::Repair(compare)]);
+    }
+    change.tasks.extend(later);
 }
 
 /// The rewrite can take minutes, so it comes after the promotions. It must not depend on the cluster coming up.

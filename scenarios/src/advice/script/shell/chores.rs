@@ -50,7 +50,9 @@ impl Shell<'_> {
             | Kind::StopMaster { .. }
             | Kind::Start(_)
             | Kind::KeepMaxmemory(_)
+            | Kind::ConfirmAppendonly
             | Kind::Release
+            | Kind::EnableRestarts
             | Kind::NeverStart
             | Kind::MatchAppendonly => Vec::new(),
         })
