@@ -365,6 +365,27 @@ fn a_replica_without_a_link_can_take_over_only_at_first() {
 }
 
 #[test]
+fn a_master_is_suspected_of_an_old_file_only_if_its_restart_has_set_it_apart() {
+    let with = |uptime_s: u32, other: &str| {
+        let master = format!("uptime_in_seconds:{uptime_s}\naof_enabled:1\ndb0:keys=293");
+        let replica = "uptime_in_seconds:900\naof_enabled:0";
+        known(&list(&[]), "", &[(1, &master), (4, replica), (2, other)])
+    };
+    let [differs, is_alike] = ["role:master\naof_enabled:0", "role:master\naof_enabled:1"];
+    for unsuspected in [
+        with(900, differs),
+        with(9, is_alike),
+        with(9, "role:master"),
+    ] {
+        only_first_says(
+            &with(9, differs),
+            &unsuspected,
+            "m1 has restarted with an old file",
+        );
+    }
+}
+
+#[test]
 fn only_a_failed_snapshot_needs_bgsave() {
     let [snapshot, append] = ["rdb_last_bgsave_status:err", "aof_last_write_status:err"]
         .map(|info| known(&list(&[]), "", &[(1, info)]));

@@ -71,6 +71,73 @@ fn nothing_is_to_be_copied_if_the_newest_file_was_loaded_or_is_overwritten() {
 }
 
 #[test]
+fn a_server_that_has_stopped_appending_since_its_start_has_ignored_its_snapshot() {
+    let appended = format!("3 M {NEW_AOF}\n");
+    let said = restarted(&[&appended, SHUTS_DOWN, SAVES, ENDS], LOADS_AOF, "");
+    assert_says(&said.first_step, "dump.rdb");
+}
+
+#[test]
+fn after_a_kill_only_a_start_from_a_snapshot_shows_that_a_server_did_not_append() {
+    let saves = "40 M Background saving terminated with success\n";
+    let from_snapshot = format!("3 M {LOADS_SNAPSHOT}\n");
+    let rewrites = "20 M Background AOF rewrite finished successfully\n";
+    let cases: [(&[&str], bool); 3] = [
+        (&[saves], false),
+        (&[&from_snapshot, rewrites, saves], false),
+        (&[&from_snapshot, saves], true),
+    ];
+    for (before, is_ignored) in cases {
+        let said = restarted(before, LOADS_AOF, "");
+        assert_eq!(
+            said.first_step.contains("dump.rdb"),
+            is_ignored,
+            "{before:?}"
+        );
+    }
+}
+
+#[test]
+fn a_replica_that_stopped_before_its_master_restarted_empty_is_to_stay_stopped() {
+    let master = format!(
+        "{SERVES}10 M Replica 10.0.0.2:6379 asks for synchronization\n\
+         10 M Full resync requested by replica 10.0.0.2:6379\n\
+         60 M Node configuration loaded, I'm ID1\n60.2 M Ready to accept connections\n\
+         62.2 M Cluster state changed: ok\n"
+    );
+    let replica = "9 S Configuration change detected. Reconfiguring myself as a replica of ID1\n\
+                   10 S MASTER <-> REPLICA sync: Finished with success\n\
+                   40 S Redis is now ready to exit, bye bye...\n";
+    let is_held = |later: &str| {
+        let all = diagnostics(&of_nodes(&[&master, &format!("{replica}{later}")]));
+        let mut steps = all.iter().flat_map(|found| &found.next_steps);
+        steps.any(|step| step.action.in_drill().contains("do not start n1"))
+    };
+    assert!(is_held(""));
+    assert!(!is_held(
+        "70 S MASTER <-> REPLICA sync: Finished with success"
+    ));
+}
+
+#[test]
+fn writes_of_a_replaced_master_are_called_lost_only_if_it_has_run_since() {
+    let replica = "9 S Configuration change detected. Reconfiguring myself as a replica of ID1
+        50 S Connection with master lost.
+        55 S FAIL message received from ID2 about ID1
+        55.1 S Start of election delayed for 700 milliseconds (rank #0, offset 9).
+        55.8 S Failover election won: I'm the new master.\n";
+    let is_lost = |later: &str| {
+        let outage = diagnostics(&of_nodes(&[&format!("{SERVES}{later}"), replica])).remove(0);
+        let mut cautions = outage.cautions.iter();
+        cautions.any(|caution| caution.in_drill().contains("they are lost."))
+    };
+    assert!(!is_lost(""));
+    assert!(is_lost(
+        "70 M Node configuration loaded, I'm ID1\n70 M Ready to accept connections"
+    ));
+}
+
+#[test]
 fn a_refused_request_ties_a_replica_to_a_master_whose_log_begins_at_its_restart() {
     let replica = "59 S Connection with master lost.
         59 S Reconnecting to MASTER 10.0.0.1:6379

@@ -3,6 +3,9 @@
 //! A master has started later than its replica, has loaded no key, and has far fewer than other masters. It has probably restarted
 //! without its data before a failover, and its replica has copied that. Its log decides it. The keys are then only in
 //! a backup, or in a file that the master has not loaded because it started with another `appendonly`.
+//!
+//! It is also a suspect if it has keys, but has started with another `appendonly` than all other nodes run with. It may then
+//! have loaded a file that is months old.
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, codes, sentence};
 use redrill_reports::text::counted;
@@ -25,19 +28,50 @@ const UPTIME_NOISE_S: f64 = 5.0;
 /// Clients refill an emptied shard. With this share of the keys per slot of the fullest master, it looks like any other.
 const REFILLED: f64 = 0.75;
 
+const COPY_FILES: &str = "Copy its files before its next save. It loads only one kind of file, and the other one may have the keys";
+
 pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnostic> {
     let uptime_s = |answers: &NodeAnswers| answers.number("uptime_in_seconds");
-    let (name, own_s) = (&pair.master.name, uptime_s(pair.of_master)?);
-    let keys = pair.of_master.keys()?;
-    let is_suspect = own_s + UPTIME_NOISE_S < uptime_s(pair.of_replica)?
-        && (keys == 0 || has_loaded_nothing(pair.of_master))
-        && has_few_keys(imported, pair.master, keys);
+    let own_s = uptime_s(pair.of_master)?;
     // The logs report it themselves if they prove it.
-    if !is_suspect
-        || imported
-            .known
-            .has_logged(pair.master.node.id, Logged::StartedEmpty)
-    {
+    let is_logged = imported
+        .known
+        .has_logged(pair.master.node.id, Logged::StartedEmpty);
+    if is_logged || own_s + UPTIME_NOISE_S >= uptime_s(pair.of_replica)? {
+        return None;
+    }
+    without_keys(imported, pair, own_s).or_else(|| with_other_file(imported, pair, own_s))
+}
+
+fn with_other_file(imported: &Imported<'_>, pair: &Pair<'_>, own_s: f64) -> Option<Diagnostic> {
+    let own = pair.of_master.setting_in_info("appendonly")?;
+    let usual = pair.of_replica.setting_in_info("appendonly")?;
+    let with = |value| {
+        let all = imported.known.all_answers();
+        all.filter(move |answers| answers.setting_in_info("appendonly") == Some(value))
+    };
+    // Some clusters append only on their replicas.
+    let is_usual_for_masters = with(usual).any(NodeAnswers::is_master);
+    let name = &pair.master.name;
+    (own != usual && is_usual_for_masters && with(own).count() == 1).then(|| {
+        let title = sentence!(
+            "Suspect: {} has restarted with an old file",
+            Sentence::node(name)
+        );
+        warning(codes::RESTARTED_EMPTY, title)
+            .nodes([name])
+            .evidence([format!(
+                "It started {own_s} s ago with appendonly {own}. The other nodes run with {usual}."
+            )])
+            .next(NextStep::new(COPY_FILES).command(COPY))
+    })
+}
+
+fn without_keys(imported: &Imported<'_>, pair: &Pair<'_>, own_s: f64) -> Option<Diagnostic> {
+    let (name, keys) = (&pair.master.name, pair.of_master.keys()?);
+    let is_suspect = (keys == 0 || has_loaded_nothing(pair.of_master))
+        && has_few_keys(imported, pair.master, keys);
+    if !is_suspect {
         return None;
     }
     let evidence = match keys {
@@ -57,10 +91,8 @@ pub(crate) fn find(imported: &Imported<'_>, pair: &Pair<'_>) -> Option<Diagnosti
     .nodes([name])
     .evidence([evidence])
     .cautions(["Keep your backups from before that start."]);
-    let save = imported.known.may_have_unloaded_files().then(|| {
-        let step = "Copy its files before its next save. It loads only one kind of file, and the other one may have the keys";
-        NextStep::new(step).command(COPY)
-    });
+    let may_have_file = imported.known.may_have_unloaded_files();
+    let save = may_have_file.then(|| NextStep::new(COPY_FILES).command(COPY));
     let steps = save
         .into_iter()
         .chain([NextStep::new("Give `redrill incident` its log too")]);

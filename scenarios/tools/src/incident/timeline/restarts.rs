@@ -8,13 +8,10 @@ use redrill_sim::server_lines::words::{Ending, Said};
 use super::analysis::Analysis;
 use super::lines_about_nodes::Clue;
 use super::node_absences::End;
-use super::nodes::Sign;
+use super::nodes::{Sign, Who};
 use super::outages::Down;
-use crate::incident::read::processes::is_of_start;
+use crate::incident::read::dates::DAY_MS;
 use crate::incident::read::{Hint, Line};
-
-/// A server that is not ready this long after its start, ms, belongs to another start.
-const DAY_MS: i64 = 86_400_000;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Restart {
@@ -52,6 +49,7 @@ impl Analysis {
         let mut clues = down.absence.clues.iter();
         let (start, _) = clues.rfind(|(_, clue)| matches!(clue, Clue::Starts { .. }))?;
         let (who, node) = (start.who, &self.nodes[start.who]);
+        // A server that is not ready within a day belongs to another start.
         let lines = node.within(start.at_ms(), start.at_ms() + DAY_MS);
         let ready = lines.iter().position(|line| line.said == Said::Ready)?;
         let starting = &lines[..ready];
@@ -81,6 +79,18 @@ impl Analysis {
             ignored,
         })
     }
+
+    /// The replicas of a restarted master whose logs end before that start. One that ran would log its new sync.
+    pub(crate) fn stopped_replicas(&self, restart: Restart) -> impl Iterator<Item = Who> {
+        let terms = self.terms.iter().filter(move |term| {
+            let replica = &self.nodes[term.replica];
+            term.master == Some(restart.sign.who)
+                && term.lines.end == replica.lines.len()
+                && term.promotion.is_none()
+                && replica.last_ms() < restart.sign.at_ms()
+        });
+        terms.map(|term| term.replica)
+    }
 }
 
 /// `before` are the lines before the start.
@@ -90,13 +100,20 @@ fn ignored_file(loaded: Loaded, before: &[Line]) -> Option<Ignored> {
     let has = |said: Said| process.iter().any(|line| line.said == said);
     let had_snapshot = process.iter().any(writes_snapshot) || has(Said::Loaded { from_aof: false });
     let had_aof = process.iter().any(uses_aof);
-    // A server names its append-only file when it starts, and when it ends in order.
-    let had_no_aof = !had_aof
-        && (has(Said::Ends(Ending::InOrder)) || process.iter().any(|line| is_of_start(line.said)));
-    let mut ending = process
+    let ending = &process[process
         .iter()
-        .skip_while(|line| line.said != Said::ShutsDown);
-    let has_saved_at_end = ending.any(|line| line.said == Said::Saved);
+        .rposition(|line| line.said == Said::ShutsDown)
+        .unwrap_or(process.len())..];
+    let has_saved_at_end = ending.iter().any(|line| line.said == Said::Saved);
+    // A server that appends syncs its file when it ends in order, and loads no snapshot. Later, only a rewrite turns that on.
+    let had_no_aof = if !ending.is_empty() && has(Said::Ends(Ending::InOrder)) {
+        !ending.iter().any(uses_aof)
+    } else {
+        let has_rewritten = process
+            .iter()
+            .any(|line| line.hint == Some(Hint::RewroteAof));
+        has(Said::Loaded { from_aof: false }) && !had_aof && !has_rewritten
+    };
     match loaded {
         Loaded::NewAof => Some(Ignored::Snapshot),
         Loaded::Aof => (had_snapshot && had_no_aof).then_some(Ignored::Snapshot),

@@ -107,6 +107,13 @@ impl Analysis {
                 );
                 (text, vec![sign])
             }
+            None if later(old).next().is_none() => {
+                let text = format!(
+                    "If {old_name} had acknowledged writes that had not reached {new_name}, they \
+                     are lost once {old_name} syncs with it. The logs do not show how many."
+                );
+                (text, vec![won])
+            }
             None => (self.unreplicated(old, new_name), vec![won]),
         }
     }
@@ -120,7 +127,7 @@ impl Analysis {
                  appendfsync limits how many."
             ),
             (Loaded::Aof, Some(_)) => format!(
-                "{name} loaded an append-only file that it had not used before this start, so \
+                "{name} loaded an append-only file that it was not writing before this start, so \
                  that file may be old."
             ),
             (Loaded::Snapshot, None) => format!(
@@ -154,10 +161,14 @@ impl Analysis {
         (text + &elsewhere, vec![restart.sign])
     }
 
-    /// The steps that save the files which restarted masters have not loaded.
+    /// The steps that save the files which restarted masters have not loaded, and those of their stopped replicas.
     pub(crate) fn rescue_steps(&self, episode: &Episode) -> Vec<NextStep> {
         let (mut with_snapshot, mut with_aof) = (Vec::new(), Vec::new());
+        let mut replicas = Vec::new();
         for restart in episode.downs.iter().filter_map(|down| self.restart(down)) {
+            if restart.loaded != Loaded::Aof || restart.ignored.is_some() {
+                replicas.extend(self.stopped_replicas(restart));
+            }
             match restart.ignored {
                 Some(Ignored::Snapshot) => with_snapshot.push(restart.sign.who),
                 Some(Ignored::Aof) => with_aof.push(restart.sign.who),
@@ -177,9 +188,16 @@ impl Analysis {
                  CONFIG SET appendonly yes overwrites them"
             )
         });
+        let replicas = names(replicas).map(|names| {
+            format!(
+                "If still stopped, do not start {names}: first copy the files. They may have keys \
+                 that the master has lost, and a start overwrites them"
+            )
+        });
         snapshots
             .into_iter()
             .chain(aofs)
+            .chain(replicas)
             .map(NextStep::new)
             .collect()
     }
