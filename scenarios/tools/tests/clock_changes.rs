@@ -53,6 +53,13 @@ fn a_skipped_hour_is_left_out_and_asked_about() {
 }
 
 #[test]
+fn a_skipped_hour_just_after_an_outage_is_asked_about_too() {
+    let log = failed("29 Mar 2026", &["01:59:40", "01:59:58"])
+        + "7:M 29 Mar 2026 03:00:02.000 * Configuration change detected. Reconfiguring myself as a replica of a\n";
+    assert_says(&said(&of_logs(&[log])), "skipped the hour from 02:00");
+}
+
+#[test]
 fn an_outage_of_an_hour_stays_one_on_another_day_or_with_a_line_in_that_hour() {
     let with_line = ["01:59:56", "01:59:58", "02:30:00", "03:00:02", "03:00:04"];
     for log in [
@@ -95,4 +102,33 @@ fn times_after_a_change_are_those_of_the_logs() {
     let later = incidents.explain(1).unwrap();
     assert_eq!(later.title, "29 Mar 2026, 04:00:00");
     assert!(!format!("{:?}", later.diagnostics).contains("daylight"));
+}
+
+#[test]
+fn no_hour_is_skipped_if_the_lines_show_that_their_zone_stays() {
+    for (first, last, length_s) in [
+        (
+            "2026-03-29T01:59:56.000+00:00",
+            "2026-03-29T03:00:04.000+00:00",
+            3608,
+        ),
+        ("1774749596000", "1774753204000", 3608),
+        (
+            "2026-03-29T01:59:56.000+01:00",
+            "2026-03-29T03:00:04.000+02:00",
+            8,
+        ),
+    ] {
+        let log = format!(
+            "7:M {first} * Cluster state changed: fail\n7:M {last} * Cluster state changed: ok\n"
+        );
+        assert_eq!(lengths_s(&of_logs(&[log])), [length_s], "{first}");
+    }
+}
+
+#[test]
+fn a_silence_over_the_changes_of_two_zones_loses_one_hour() {
+    let log = "7:M 26 Mar 2026 12:00:00.000 * Cluster state changed: fail\n\
+               7:M 29 Mar 2026 12:00:00.000 * Cluster state changed: ok\n";
+    assert_eq!(lengths_s(&of_logs(&[log.to_owned()])), [71 * 3600]);
 }

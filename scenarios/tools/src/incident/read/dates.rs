@@ -2,7 +2,7 @@
 
 use time::{Date, Month, OffsetDateTime};
 
-const DAY_MS: i64 = 86_400_000;
+pub(crate) const DAY_MS: i64 = 86_400_000;
 
 /// Time zones differ by multiples of this.
 const ZONE_MS: i64 = 900_000;
@@ -27,6 +27,17 @@ pub(crate) fn parse(text: &[u8]) -> Option<(i64, &[u8])> {
         (_, 1_000_000_000_000..=99_999_999_999_999) => Some((number, rest)),
         _ => None,
     }
+}
+
+/// The zone of the date that [`parse`] has read before `rest`, such as `+01:00`. Empty if it has none.
+pub(super) fn zone<'a>(text: &'a [u8], rest: &[u8]) -> &'a [u8] {
+    let date = &text[..text.len() - rest.len()];
+    if date.iter().all(u8::is_ascii_digit) {
+        return b"Z";
+    }
+    let end = &date[date.len().saturating_sub("+01:00".len())..];
+    let start = end.iter().position(|byte| b"Z+-".contains(byte));
+    &end[start.unwrap_or(end.len())..]
 }
 
 /// `2026-12-24T05:00:36.374Z` or `2026/12/24 05:00:36`. The time zone is ignored, as servers do not log theirs.

@@ -1,6 +1,6 @@
 //! Takes daylight saving time out of the logs, so that the difference of two times is a length.
 //!
-//! Servers log local time without a zone. So we ask the calendar when any zone changes its clocks, and the logs whether
+//! Most servers log local time without a zone. So we ask the calendar when any zone changes its clocks, and the logs whether
 //! theirs did. In autumn, a time that goes back proves it. In spring, we see only an hour without a line, which servers in
 //! UTC can have too. We leave that hour out, because each length is a lower bound, and the result says so.
 
@@ -107,9 +107,9 @@ impl ClockChanges {
         let years: BTreeSet<i32> = hours_ms.iter().map(|ms| dates::year(*ms)).collect();
         let mut changes = Vec::new();
         for year in years {
-            let skipped = SPRING
-                .iter()
-                .filter_map(|rule| skipped_hour(rule.hours_ms(year), streams, hours_ms));
+            // The servers have one zone, and that skips one hour a year.
+            let candidates = SPRING.iter().flat_map(|rule| rule.hours_ms(year));
+            let skipped = skipped_hour(candidates, streams, hours_ms);
             changes.extend(skipped.map(|hour_ms| Change {
                 hour_ms,
                 is_skipped: true,

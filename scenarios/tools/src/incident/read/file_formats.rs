@@ -230,6 +230,7 @@ fn of_valkey(object: &Map<String, Value>) -> Option<Entry<'_>> {
     let at_ms = time.as_u64().map(|ms| ms.to_string());
     let (at_ms, _) = dates::parse(at_ms.as_deref().or(time.as_str())?.as_bytes())?;
     Some(Entry {
+        zone: text("timestamp").map_or(b"Z", |date| dates::zone(date, &[])),
         role: Role::named(text("role")?),
         is_notice: text("level") != Some(b"warning"),
         ..Entry::bare(pid, at_ms, text("message")?)

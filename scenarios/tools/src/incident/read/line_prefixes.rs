@@ -16,6 +16,8 @@ pub(super) struct Entry<'a> {
     /// Local time of the server, see [`dates`].
     pub(super) at_ms: i64,
     pub(super) precision: Precision,
+    /// See [`dates::zone`].
+    pub(super) zone: &'a [u8],
     /// Whether its level is below `warning`, or is not known.
     pub(super) is_notice: bool,
     pub(super) text: &'a [u8],
@@ -112,6 +114,7 @@ impl<'a> Entry<'a> {
             role: Role::Unknown,
             at_ms,
             precision: Precision::Whole,
+            zone: &[],
             is_notice: true,
             text,
         }
@@ -141,14 +144,15 @@ impl<'a> Entry<'a> {
     }
 
     /// `24 Dec 2026 05:00:36.374 * Text`
-    fn dated(pid: u32, rest: &'a [u8], latest_ms: i64) -> Option<Self> {
-        let (at_ms, precision, rest) = date(rest, latest_ms)?;
+    fn dated(pid: u32, dated: &'a [u8], latest_ms: i64) -> Option<Self> {
+        let (at_ms, precision, rest) = date(dated, latest_ms)?;
         // After the date comes the level: `. - * #`.
         let [b' ', level, b' ', text @ ..] = rest else {
             return None;
         };
         Some(Self {
             precision,
+            zone: dates::zone(dated, rest),
             is_notice: *level != b'#',
             ..Self::bare(pid, at_ms, text)
         })
@@ -177,11 +181,13 @@ impl<'a> Entry<'a> {
     /// `pid=20867 role=primary timestamp="24 Dec 2026 05:00:36.374" level=notice message="Text"`
     fn logfmt(line: &'a [u8]) -> Option<Self> {
         let start = find(line, b"pid=").filter(|start| *start < LONGEST_PREFIX)?;
-        let (at_ms, _) = dates::parse(after(line, b" timestamp=\"")?)?;
+        let dated = after(line, b" timestamp=\"")?;
+        let (at_ms, rest) = dates::parse(dated)?;
         let text = after(line, b" message=\"")?;
         let text = text.strip_suffix(b"\"").unwrap_or(text);
         Some(Self {
             prefix: &line[..start],
+            zone: dates::zone(dated, rest),
             role: Role::named(after(line, b" role=")?),
             is_notice: find(line, b" level=warning ").is_none(),
             ..Self::bare(number(&line[start + 4..])?, at_ms, text)

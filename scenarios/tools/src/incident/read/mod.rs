@@ -75,6 +75,8 @@ pub(crate) enum Hint {
     CopyOnWrite,
     /// The server creates or syncs its append-only file.
     UsesAof,
+    /// That is also how Redis 6.2 creates one after `CONFIG SET appendonly yes`.
+    RewroteAof,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -86,6 +88,9 @@ pub(crate) enum ForkFor {
 
 impl Hint {
     fn of_aof(text: &[u8]) -> Option<Self> {
+        if text.starts_with(b"Background AOF rewrite finished") {
+            return Some(Self::RewroteAof);
+        }
         after(text, &["Creating AOF ", "Calling fsync() on the AOF"]).map(|_| Self::UsesAof)
     }
 
@@ -171,6 +176,8 @@ pub(crate) struct Input {
     pub(crate) clock_changes: ClockChanges,
     /// The start of each hour with a line, in local time.
     hours_ms: BTreeSet<i64>,
+    /// Those of these lines, see [`dates::zone`].
+    zones: BTreeSet<Vec<u8>>,
 }
 
 /// The streams by the path of their log and their label. A pipe has no path, but its number.
@@ -206,6 +213,7 @@ impl Input {
                 input.other_text.push(OtherText {
                     file: file.shown(),
                     is_in_folder: file.is_in_folder,
+                    has_slow_commands: is_slowlog,
                     ..other.kept
                 });
                 match read {
@@ -229,7 +237,10 @@ impl Input {
             .flat_map(|stream| pastes::split(stream, &breaks))
             .map(Stream::oldest_first)
             .collect();
-        input.clock_changes = ClockChanges::remove(&mut logs, &input.hours_ms);
+        let has_fixed_zone = input.zones.len() == 1 && !input.zones.contains(&Vec::new());
+        if !has_fixed_zone {
+            input.clock_changes = ClockChanges::remove(&mut logs, &input.hours_ms);
+        }
         for log in &mut logs {
             in_order(&mut log.lines);
             keep_first_crashes(&mut log.lines);
@@ -286,6 +297,9 @@ impl Input {
         if matches!(entry.precision, Precision::Whole | Precision::NoYear) {
             self.hours_ms
                 .insert(entry.at_ms - entry.at_ms.rem_euclid(HOUR_MS));
+            if !self.zones.contains(entry.zone) {
+                self.zones.insert(entry.zone.to_vec());
+            }
         }
         let read = self.known.read(entry.text).map(|said| match said {
             // A replica without masterauth sends no AUTH, so it is the next command that fails.

@@ -129,13 +129,13 @@ impl Label {
                 return label;
             }
         }
-        // After its date, klog names the code that wrote the line.
-        let is_end = |word: &str| word.contains('=') || dates::is_of_klog(word.as_bytes());
+        // A quoted value follows a bare `key=`. After its date, klog names the code that wrote the line.
+        let is_end = |word: &str| word.ends_with('=') || dates::is_of_klog(word.as_bytes());
         let mut words = prefix
             .split([' ', '\t', '|', '"'])
             .take_while(|word| !is_end(word));
         let word = words.find(|word| is_name(word)).unwrap_or_default();
-        let word = word.trim_matches(['[', ']']);
+        let word = without_date(word).trim_matches(['[', ']']);
         // `kubectl logs --prefix` writes pod/NAME/CONTAINER.
         let pod = word
             .strip_prefix("pod/")
@@ -149,6 +149,13 @@ impl Label {
     }
 }
 
+/// `grep` puts no space between its `FILE:` and the time of a collector.
+fn without_date(word: &str) -> &str {
+    let mut ends = word.match_indices([':', '-']).map(|(index, _)| index + 1);
+    let end = ends.find(|end| dates::parse(&word.as_bytes()[*end..]).is_some());
+    &word[..end.unwrap_or(word.len())]
+}
+
 /// `grep` writes `FILE:` or `FILE:LINE:`, and `FILE-` or `FILE-LINE-` before the lines around a match.
 fn file_of_grep(word: &str) -> &str {
     let Some(end @ (':' | '-')) = word.chars().next_back() else {
@@ -159,15 +166,25 @@ fn file_of_grep(word: &str) -> &str {
     file.strip_suffix(end).unwrap_or(word)
 }
 
-/// What changes from line to line is no name: a time, a counter, a level or a stream.
+/// What changes from line to line is no name: a time, a counter, a level, a stream or a field.
 fn is_name(word: &str) -> bool {
     const NO_NAMES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun AM PM UTC F P stdout stderr \
                             debug info notice warn warning error";
     let is_address = word.matches('.').count() == 3;
-    let has_letter = word.contains(|letter: char| letter.is_alphabetic() && !"TZ".contains(letter));
+    let is_field = word
+        .split_once('=')
+        .is_some_and(|(key, _)| !key.contains('/'));
+    // Such as CET and PDT.
+    let is_zone = (3..=4).contains(&word.len())
+        && word.ends_with('T')
+        && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    let has_letter = word.starts_with(char::is_alphabetic)
+        || word.contains(|letter: char| letter.is_alphabetic() && !"TZ".contains(letter));
     let bare = word.trim_matches(|letter: char| !letter.is_alphanumeric());
     let mut others = NO_NAMES.split(' ');
     (is_address || has_letter)
+        && !is_field
+        && !is_zone
         && !others.any(|other| other.len() > 1 && other.eq_ignore_ascii_case(bare) || other == bare)
 }
 
@@ -201,6 +218,17 @@ mod tests {
             (" 57  I0304 11:20:10.294825 7 main.go:55] ", ""),
             ("n1 | W0304 11:20:10.294825 ", "n1"),
             ("#12 2026/03/04 11:20:10 PM [WARN] n1: ", "n1"),
+            ("logs/env=prod/n1.log:", "logs/env=prod/n1.log"),
+            ("app=kv n1 | ", "n1"),
+            ("T1 | ", "T1"),
+            (
+                "pods/kv-5/0.log:2027-01-09T14:34:36.610000123Z stdout F ",
+                "pods/kv-5/0.log",
+            ),
+            (
+                "Sat 2027-01-09 14:34:36 CET host0 redis-server[7]: ",
+                "host0",
+            ),
             ("level=info host=n1 msg=", "n1"),
             ("n1 | level=info msg=\"", "n1"),
         ] {

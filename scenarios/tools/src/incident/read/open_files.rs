@@ -14,6 +14,9 @@ use redrill::internal::decode_text;
 /// The largest line or file in UTF-16, in bytes. These must fit into memory.
 pub(super) const LARGEST_PIECE: u64 = 500_000_000;
 
+/// Where the header of a tar archive has its mark.
+const TAR_MARK: std::ops::Range<usize> = 257..262;
+
 const BUFFER: usize = 1 << 18;
 
 /// A file or a pipe. It is read only once, because a pipe cannot be read again.
@@ -80,6 +83,10 @@ impl LogFile {
         } else {
             decoded(BufReader::with_capacity(BUFFER, File::open(&self.path)?))?
         };
+        if text.fill_buf()?.get(TAR_MARK) == Some(b"ustar") {
+            let why = "it is a tar archive: unpack it, and give redrill the folder";
+            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+        }
         if is_data(text.fill_buf()?) {
             return Ok(Box::new(io::empty()));
         }

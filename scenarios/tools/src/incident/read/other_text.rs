@@ -14,6 +14,7 @@ pub struct OtherText {
     /// Log lines and crash reports are empty lines here, so that all other lines keep their numbers.
     pub text: String,
     pub log_lines: u64,
+    pub has_slow_commands: bool,
     /// Whether the end is missing, because all files together have more text than `TEXT_MB`.
     pub is_cut: bool,
 }

@@ -86,16 +86,18 @@ impl Analysis {
         unknown
     }
 
-    /// Daylight saving time began or ended between two times.
+    /// Daylight saving time began or ended between two times, or near them. A stall can last beyond its outage.
     pub(crate) fn clock_change(&self, from_ms: i64, to_ms: i64) -> Option<Diagnostic> {
-        let change = self.input.clock_changes.between(from_ms, to_ms)?;
+        const NEAR_MS: i64 = 600_000;
+        let changes = &self.input.clock_changes;
+        let change = changes.between(from_ms - NEAR_MS, to_ms.saturating_add(NEAR_MS))?;
         let hour = &dates::time_of_day(change.hour_ms)[..5];
         Some(if change.is_skipped {
             question(
                 format!("whether the clocks skipped the hour from {hour} for daylight saving time"),
                 "Some time zones did on that day, and no log has a line in that hour. So the \
-                 lengths leave it out. If the clocks did not change, as in UTC, it all lasted one \
-                 hour longer.",
+                 lengths leave it out. If the clocks did not change, as in UTC, each length across \
+                 it is one hour longer.",
             )
         } else {
             note(
