@@ -360,18 +360,92 @@ fn further_files_of_a_stopped_cluster_do_not_remove_the_warning_to_start_none() 
 }
 
 #[test]
+fn a_master_that_answers_with_a_fail_mark_needs_patience_and_no_look_at_the_network() {
+    let said = |ping_and_pong: &str| {
+        let view = |own: usize| -> String {
+            let line = |(node, slots): (usize, &str)| {
+                let (flags, times) = match node {
+                    _ if node == own => ("myself,master", "0 0"),
+                    2 => ("master,fail", ping_and_pong),
+                    _ => ("master", "0 1799506693490"),
+                };
+                let id = node.to_string().repeat(40);
+                format!(
+                    "{id} 192.0.2.{node}:6379@16379 {flags} - {times} {node} connected {slots}\n"
+                )
+            };
+            (1..)
+                .zip(["0-5460", "5461-10922", "10923-16383"])
+                .map(line)
+                .collect()
+        };
+        let lists = [view(1), view(2), view(3)].join("\n");
+        one_line(&incident(&tempfile::tempdir().unwrap(), &lists, &[]))
+    };
+    let (answers, is_silent) = (said("0 1799506692477"), said("1799506680000 1799506679000"));
+    for words in ["That ends by itself", "Wait, and ask again"] {
+        assert!(answers.contains(words), "{answers}");
+        assert!(!is_silent.contains(words), "{is_silent}");
+    }
+    assert!(!answers.contains("network") && is_silent.contains("network"));
+}
+
+#[test]
+fn a_named_file_that_no_reader_takes_is_named_and_an_archive_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let write = |name, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+    write(
+        "slow.json",
+        r#"[[5,1799505938,7408074,["eval"],"192.0.2.9:5",""]]"#,
+    );
+    write("dump.rdb", "REDIS0010");
+    write("logs.tar", &format!("{:257}ustar", "a.log"));
+    let said = |files: &[&str]| one_line(&incident(&folder, &list("master"), files));
+    let out = said(&["slow.json", "dump.rdb"]);
+    assert!(out.contains("Not used: slow.json and dump.rdb."), "{out}");
+    write(
+        "check.txt",
+        "[WARNING] Node 10.9.8.1:6379 has slots in migrating state 7.",
+    );
+    assert!(!said(&["check.txt"]).contains("Not used"));
+    let done = redrill(folder.path(), &["incident", "logs.tar"]);
+    assert!(one_line(&done.err).contains("unpack it"), "{}", done.err);
+}
+
+#[test]
 fn blocked_clients_are_not_ok_unless_the_master_rules_out_a_pause() {
     for (fields, verdict) in [
         ("blocked_clients:3", "UNKNOWN"),
         ("blocked_clients:0", "OK"),
         ("blocked_clients:3\npaused_actions:none", "OK"),
     ] {
-        let info = format!("10.9.8.1:6379> INFO\nrole:master\n{fields}\n");
-        let out = incident(
-            &tempfile::tempdir().unwrap(),
-            &(list("master") + &info),
-            &[],
-        );
-        assert!(out.starts_with(verdict), "{fields}: {out}");
+        for (prompt, logs) in [
+            ("10.9.8.1:6379> INFO\n", &[][..]),
+            ("", &[]),
+            ("", &["a.log"]),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let quiet = "7:M 09 Jan 2027 09:03:19.100 * Ready to accept connections\n\
+                         7:M 09 Jan 2027 09:03:21.200 # Cluster state changed: ok\n";
+            std::fs::write(folder.path().join("a.log"), quiet).unwrap();
+            let info = format!("{prompt}role:master\n{fields}\n");
+            let out = incident(&folder, &(list("master") + &info), logs);
+            assert!(out.starts_with(verdict), "{prompt}{fields} {logs:?}: {out}");
+        }
     }
+}
+
+#[test]
+fn an_import_that_the_owner_does_not_know_of_may_hide_keys() {
+    let said = |marks: &[(u8, &str)]| {
+        let line = |(node, mark): &(u8, &str)| {
+            format!("[WARNING] Node 10.9.8.{node}:6379 has slots in {mark} state 7.\n")
+        };
+        let warnings: String = marks.iter().map(line).collect();
+        let text = list("master") + &warnings + "[WARNING] The following slots are open: 7.\n";
+        one_line(&incident(&tempfile::tempdir().unwrap(), &text, &[]))
+    };
+    let hidden = said(&[(2, "importing")]);
+    assert!(hidden.contains("clients cannot read them"), "{hidden}");
+    assert!(!said(&[(1, "migrating"), (2, "importing")]).contains("cannot read"));
 }

@@ -23,6 +23,8 @@ pub(super) struct Inputs {
     pub(super) state: Sorted,
     /// About the parts of the input that do not count.
     pub(super) warnings: Vec<Diagnostic>,
+    /// The files that the user has named, and in which no reader has found anything.
+    pub(super) unused: Vec<String>,
     /// Whether there were addresses, and none gave a list.
     pub(super) lacks_answer: bool,
 }
@@ -53,6 +55,7 @@ impl Inputs {
         warnings.splice(..0, state.left_out.iter().map(LeftOut::diagnostic));
         let known = knowledge(arguments, &mut state.cluster)?;
         Ok(Self {
+            unused: unused(arguments, &logs, &state),
             logs,
             known,
             state,
@@ -60,6 +63,15 @@ impl Inputs {
             lacks_answer,
         })
     }
+}
+
+fn unused(arguments: &IncidentArguments, logs: &Logs, state: &Sorted) -> Vec<String> {
+    let names = logs.shown_files(arguments.hide_addresses).into_iter();
+    let unused = names.zip(logs.other_text()).filter(|(name, file)| {
+        let is_log = file.log_lines > 0 || file.has_slow_commands;
+        !file.is_in_folder && !is_log && !file.is_cut && !state.recognized.contains(name)
+    });
+    unused.map(|(name, _)| name).collect()
 }
 
 fn unread(title: &str) -> Diagnostic {

@@ -75,9 +75,8 @@ pub(crate) struct IncidentArguments {
 
 pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
     if arguments.against.is_none() && arguments.prediction.are_given() {
-        return Err(
-            Exit::Usage.because("--cluster, --set and --seeds are for the drill of --against")
-        );
+        return Err(Exit::Usage
+            .because("--cluster, --kubernetes, --set and --seeds are for the drill of --against"));
     }
     for source in &arguments.source {
         crate::one_result::add_input(source);
@@ -87,6 +86,7 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
         mut known,
         mut state,
         warnings,
+        unused,
         lacks_answer,
     } = Inputs::read(arguments)?;
     // The logs are explained even if the drill is invalid.
@@ -111,6 +111,7 @@ pub(crate) fn incident(arguments: &IncidentArguments) -> Result<Exit, Exit> {
     let told = state.cluster.tell(&arguments.keep, &arguments.gone);
     told.or_exit(Exit::Usage)?;
     let untried = state::add(arguments, &state, warnings, &mut found);
+    found.basis.extend(state::not_used(unused));
     if lacks_answer {
         found.is_unknown = true;
         found.otherwise = "The node gave no list, so the cluster may be down now";

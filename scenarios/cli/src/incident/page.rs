@@ -14,6 +14,10 @@ use crate::files;
 pub(super) fn folder(arguments: &IncidentArguments, incident: Option<&Incident>) -> PathBuf {
     let mut name = "incident".to_owned();
     name.extend(incident.map(|incident| format!("-{}", incident.name)));
+    // The result with addresses can have the script of a repair, which must stay.
+    if arguments.hide_addresses {
+        name += "-hidden";
+    }
     let default = || PathBuf::from("redrill-out").join(name);
     arguments.out.clone().unwrap_or_else(default)
 }

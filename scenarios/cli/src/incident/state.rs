@@ -44,7 +44,6 @@ pub(super) fn add<'a>(
     add_checked(whole, &mut present, found);
     if !has_logs {
         add_headline(cluster, whole.is_some(), &present, found);
-        found.is_unknown |= whole.is_some_and(|whole| whole.checked.may_be_paused);
     }
     let (mut names, nodes) = diagnosis
         .map(|diagnosis| (diagnosis.real_names.clone(), diagnosis.nodes.clone()))
@@ -64,6 +63,7 @@ pub(super) fn add<'a>(
         relate(&mut shown, &mut found.diagnostics);
         relate(&mut present, &mut found.for_json);
     }
+    found.is_unknown |= whole.is_some_and(|whole| whole.checked.may_be_paused);
     found.diagnostics.splice(..0, shown);
     // Files must be copied before any node is started.
     found
@@ -214,4 +214,12 @@ fn add_used(arguments: &IncidentArguments, state: &Sorted, found: &mut Found) {
     found
         .basis
         .extend((!parts.is_empty()).then(|| format!("Read {}.", parts.join("; "))));
+}
+
+/// `None` without files.
+pub(super) fn not_used(mut files: Vec<String>) -> Option<String> {
+    let more = files.len().saturating_sub(MOST_FILES);
+    files.truncate(MOST_FILES);
+    files.extend((more > 0).then(|| format!("{more} more")));
+    (!files.is_empty()).then(|| format!("Not used: {}.", list(&files)))
 }
