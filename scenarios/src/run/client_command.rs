@@ -36,7 +36,7 @@ pub(super) enum BadCommand {
     )]
     Placeholder,
     #[error(
-        "the command of client {number} does not begin with a program that exists. Install it, or give its path"
+        "the command of client {number} names no program that exists. Install it, or give its path"
     )]
     NoProgram { number: usize },
     #[error(
@@ -59,6 +59,10 @@ impl ClientCommand {
             words.insert(0, "env".to_owned());
         }
         let (program, arguments) = words.split_first().ok_or(BadCommand::NoWords)?;
+        // Without a program, `env` prints all variables.
+        if Path::new(program).ends_with("env") && arguments.iter().all(|word| is_assignment(word)) {
+            return Err(BadCommand::NoProgram { number });
+        }
         // The words of the error would repeat `program`.
         let launch = find_client(program, arguments).map_err(|error| {
             if matches!(error, ServerError::ClientNotSimulated { .. }) {
