@@ -60,15 +60,25 @@ pub(crate) fn add_inputs_of(arguments: &clap::ArgMatches) {
         .ids()
         .filter_map(|id| arguments.get_raw(id.as_str()))
         .flatten();
-    for file in values.map(Path::new).filter(|path| path.is_file()) {
+    for value in values {
+        let file = Path::new(value);
+        if !file.is_file() {
+            // An override is a line of a drill.
+            add_named_files(&value.to_string_lossy(), Path::new("--set"));
+            continue;
+        }
         add_input(file);
         if cluster::is_toml(file)
             && let Ok(text) = redrill::read_text(file)
         {
-            for named in redrill::internal::named_files(&text) {
-                add_input(&file.with_file_name(named));
-            }
+            add_named_files(&text, file);
         }
+    }
+}
+
+fn add_named_files(drill: &str, file: &Path) {
+    for named in redrill::internal::named_files(drill) {
+        add_input(&file.with_file_name(named));
     }
 }
 

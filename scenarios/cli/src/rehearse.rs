@@ -140,8 +140,14 @@ fn now_s() -> u64 {
 fn import(arguments: &RehearseArguments, file: &Path) -> Result<Import, Exit> {
     let import = Import::read(&arguments.source, "imported")?;
     let text = &import.examined.drill.text;
+    // No rehearsal may follow. The last one must then stay, because it has the scripts for such a day.
+    let report_cluster = || {
+        arguments
+            .view
+            .report(&import.screen(Path::new(scripts::REPAIR_FOLDER)))
+    };
     if import.examined.diagnosis.is_unlike_its_drill {
-        arguments.view.report(&import.screen(&arguments.out));
+        report_cluster();
     }
     import.check_start()?;
     match redrill::parse("the imported drill", "imported", text, &[]) {
@@ -149,7 +155,7 @@ fn import(arguments: &RehearseArguments, file: &Path) -> Result<Import, Exit> {
         Ok(loaded) if arguments.view.details => output::warnings(&loaded.warnings),
         Ok(_) => {}
         // Its errors follow, unless --set corrects it.
-        Err(_) => arguments.view.report(&import.screen(&arguments.out)),
+        Err(_) => report_cluster(),
     }
     files::write_text(file, text).or_exit(Exit::Usage)?;
     Ok(import)

@@ -61,7 +61,7 @@ fn a_baseline_of_other_drills_is_refused() {
 }
 
 #[test]
-fn the_baseline_may_be_the_last_result_in_the_folder_of_the_hunt() {
+fn a_hunt_does_not_replace_the_baseline_in_its_folder_before_it_has_read_it() {
     let folder = tempfile::tempdir().unwrap();
     assert_eq!(hunt(folder.path(), DRILL, "").code, 0);
     let options = "--baseline redrill-hunt/hunt.json --follow-up 1ms";

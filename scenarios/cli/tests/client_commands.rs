@@ -66,7 +66,8 @@ fn no_command_writes_the_command_of_a_client() {
         let printed = without_marker(&done);
         assert!(matches!(done.code, 0 | 100), "{command}: {printed}");
         // The JSON of a sweep and of a hunt has no command.
-        let has_command = printed.contains(SHOWN) || command.ends_with(" json");
+        let is_json = command.contains("--format json") && !command.starts_with("run");
+        let has_command = printed.contains(SHOWN) || is_json;
         assert!(has_command, "{command}: {printed}");
     }
     let report = fs::read_to_string(folder.path().join("sweep/report.html")).unwrap();
@@ -91,6 +92,21 @@ fn no_command_writes_the_command_of_a_client() {
         assert!(commands.iter().any(is_tried), "{line}");
     }
     assert!(completions.contains("-l client "));
+}
+
+#[test]
+fn hunts_of_different_programs_are_not_merged() {
+    let folder = folder();
+    for (part, client) in [(1, "bash frail.sh"), (2, "bash frail.sh other")] {
+        let hunt = format!("hunt calm.toml --seeds 2 --shard {part}/2 --out {part}");
+        redrill(folder.path(), &with_client(&hunt, client));
+    }
+    let merged = redrill(folder.path(), &["merge", "1", "2", "--out", "merged"]);
+    assert!(
+        merged.err.contains("different servers or programs"),
+        "{}",
+        merged.err
+    );
 }
 
 #[test]
@@ -131,7 +147,10 @@ fn the_name_of_a_program_is_no_other_word_of_its_command() {
 #[test]
 fn no_error_repeats_the_command_of_a_client() {
     let folder = folder();
-    let mistakes: [&[&str]; 10] = [
+    let mistakes: [&[&str]; 13] = [
+        &["run", "calm.toml", "--client", "A=Tr0ub4dor "],
+        &["run", "calm.toml", "--client", "env A=Tr0ub4dor"],
+        &["run", "calm.toml", "--client", "'env A=Tr0ub4dor true'"],
         &["run", "calm.toml", "--client", "Tr0ub4dor"],
         &["run", "calm.toml", "--client", "./Tr0ub4dor"],
         &["run", "calm.toml", "--client", "'true Tr0ub4dor'"],

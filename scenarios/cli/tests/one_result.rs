@@ -89,6 +89,36 @@ fn a_used_folder_gets_the_same_files_as_a_new_one() {
 }
 
 #[test]
+fn a_command_that_refuses_its_input_leaves_the_last_result() {
+    let folder = Folder::new();
+    let with_gap = HEALTHY.replace("0-16383", "0-16000") + "cluster_state:fail\n";
+    folder.write("gap.txt", &with_gap);
+    folder.run("run down.toml --out out");
+    let before = folder.names("out");
+    for command in [
+        "rehearse gap.txt",
+        "run passes.toml --cluster gap.txt",
+        "hunt passes.toml --seeds 1 --baseline typo.json",
+        "run typo.toml",
+    ] {
+        let done = folder.run(&format!("{command} --out out"));
+        assert!(matches!(done.code, 2 | 3), "{command}: {}", done.err);
+        assert_eq!(folder.names("out"), before, "{command}");
+    }
+}
+
+#[test]
+fn a_result_without_addresses_leaves_the_scripts_of_the_one_with_them() {
+    let folder = Folder::new();
+    let state_file = format!("{HEALTHY}vars currentEpoch 1 lastVoteEpoch 0\n");
+    folder.write("nodes.conf", &state_file);
+    folder.run("incident nodes.conf");
+    folder.run("incident nodes.conf --hide-addresses");
+    assert!(folder.has("redrill-out/incident/look.sh"));
+    assert_eq!(folder.names("redrill-out/incident-hidden"), ["report.html"]);
+}
+
+#[test]
 fn an_edited_or_unfinished_script_stays_and_is_named() {
     let folder = Folder::new();
     let pass = || one_line(&folder.run("run passes.toml --out out").err);

@@ -331,13 +331,14 @@ impl HuntReport {
         self.baseline = baselines.reduce(BaselineReport::merged);
     }
 
-    /// Whether both searched in the same builds, against the same baseline.
+    /// Whether both searched in the same builds and programs, against the same baseline.
     #[must_use]
     pub fn has_same_servers(&self, other: &Self) -> bool {
         let baseline = |report: &Self| report.baseline.clone().map(|it| it.servers);
         self.servers == other.servers
             && baseline(self) == baseline(other)
             && self.is_of_programs() == other.is_of_programs()
+            && self.client_hashes == other.client_hashes
     }
 
     /// A sentence that names the parts that other machines have; `None` for a whole hunt.

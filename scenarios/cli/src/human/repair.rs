@@ -29,7 +29,7 @@ impl Page {
         blocks.extend(commands.map(|line| Block::Lines(format!("    $ {line}\n"))));
         if file.is_none() {
             blocks.push(Block::sentences(format!(
-                "Add --out DIR to get {REPAIR_SCRIPT}, and run that with --check first."
+                "For {REPAIR_SCRIPT}, add --out with a new folder. Run the script with --check first."
             )));
         }
         if self.view.details {

@@ -33,10 +33,8 @@ pub(super) fn keep_new(
         Some(Seeds(seeds)) => seeds.clone(),
         None => arguments.from..arguments.from + hunted.runs,
     };
-    let report = match old.extension().is_some_and(|it| it == "json") {
-        true => read(old),
-        false => run(old, arguments, &seeds, Budget::new(limit, search.stop)),
-    };
+    let report =
+        saved(old).unwrap_or_else(|| run(old, arguments, &seeds, Budget::new(limit, search.stop)));
     if search.is_stopped() {
         own.interrupted = true;
         return Ok("not compared with the baseline".to_owned());
@@ -95,6 +93,12 @@ fn take_shared(
         }
     }
     hunted.groups.retain(|group| !group.seeds.is_empty());
+}
+
+/// `None` if the baseline is another build.
+pub(super) fn saved(baseline: &Path) -> Option<Result<HuntReport, String>> {
+    let is_saved = baseline.extension().is_some_and(|ending| ending == "json");
+    is_saved.then(|| read(baseline))
 }
 
 fn read(file: &Path) -> Result<HuntReport, String> {

@@ -176,6 +176,10 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         let drills = counted(hunt.inherited() as u64, "drill");
         output::message(&format!("the corpus has {drills} for this hunt"));
     }
+    // A mistake in its name must cost neither the search nor the earlier result.
+    if let Some(saved) = arguments.baseline.as_deref().and_then(baseline::saved) {
+        saved.or_exit(Exit::Usage)?;
+    }
     let _lock = search.take_folder()?;
     let (mut report, compared, mut news) = match hunt.real().cloned() {
         None => in_built_in_nodes(search, &mut hunt, regressions)?,

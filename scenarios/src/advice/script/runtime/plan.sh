@@ -26,6 +26,8 @@ verify() {
 
 finish() {
   if [ -n "$(seen_as accepted)" ]; then
+    seen=$(printf '%s\n' "$seen" finished | uniq)
+    record "$finished" "$begun"
     say "All steps are done, but keys were lost on the way.$(explain accepted)" >&2
     exit 1
   fi
