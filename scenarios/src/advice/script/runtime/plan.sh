@@ -26,7 +26,7 @@ verify() {
 
 finish() {
   if [ -n "$(seen_as accepted)" ]; then
-    seen=$(printf '%s\n' "$seen" finished | uniq)
+    seen=$(printf '%s\n' "$seen" finished)
     record "$finished" "$begun"
     say "All steps are done, but keys were lost on the way.$(explain accepted)" >&2
     exit 1
