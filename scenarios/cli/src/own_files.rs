@@ -65,7 +65,7 @@ pub(crate) fn claim(path: &Path, new: &Path) -> io::Result<()> {
     if path.is_file() {
         let old = hash(path)?;
         if old != hashes || !hashes_of(path).exists() && is_of_old_release(path) {
-            give_up(path)?;
+            give_up(path, origin_by_hash(path, &old))?;
             // We may be interrupted before the new file is in place.
             hashes += &old;
         }
@@ -85,11 +85,19 @@ pub(crate) enum Origin {
 pub(crate) const CHANGED: &str = "it was changed after redrill wrote it";
 
 pub(crate) fn origin(path: &Path) -> io::Result<Origin> {
-    Ok(match fs::read_to_string(hashes_of(path)) {
-        Ok(ours) if ours.contains(&hash(path)?) => Origin::Ours,
+    // The files of users can be large or unreadable.
+    if fs::read_to_string(hashes_of(path)).is_err() {
+        return Ok(Origin::Foreign);
+    }
+    Ok(origin_by_hash(path, &hash(path)?))
+}
+
+fn origin_by_hash(path: &Path, hash: &str) -> Origin {
+    match fs::read_to_string(hashes_of(path)) {
+        Ok(ours) if ours.contains(hash) => Origin::Ours,
         Ok(_) => Origin::Changed,
         Err(_) => Origin::Foreign,
-    })
+    }
 }
 
 /// Removes a file and its hash.
@@ -98,8 +106,8 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
     fs::remove_file(hashes_of(path))
 }
 
-fn give_up(path: &Path) -> io::Result<()> {
-    let why = match origin(path)? {
+fn give_up(path: &Path, origin: Origin) -> io::Result<()> {
+    let why = match origin {
         Origin::Ours => return Ok(()),
         Origin::Changed => CHANGED,
         Origin::Foreign if is_of_old_release(path) => {
