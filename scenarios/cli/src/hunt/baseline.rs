@@ -33,8 +33,11 @@ pub(super) fn keep_new(
         Some(Seeds(seeds)) => seeds.clone(),
         None => arguments.from..arguments.from + hunted.runs,
     };
-    let report =
-        saved(old).unwrap_or_else(|| run(old, arguments, &seeds, Budget::new(limit, search.stop)));
+    let report = if is_saved(old) {
+        read(old)
+    } else {
+        run(old, arguments, &seeds, Budget::new(limit, search.stop))
+    };
     if search.is_stopped() {
         own.interrupted = true;
         return Ok("not compared with the baseline".to_owned());
@@ -95,13 +98,12 @@ fn take_shared(
     hunted.groups.retain(|group| !group.seeds.is_empty());
 }
 
-/// `None` if the baseline is another build.
-pub(super) fn saved(baseline: &Path) -> Option<Result<HuntReport, String>> {
-    let is_saved = baseline.extension().is_some_and(|ending| ending == "json");
-    is_saved.then(|| read(baseline))
+/// Otherwise the baseline is another build.
+pub(super) fn is_saved(baseline: &Path) -> bool {
+    baseline.extension().is_some_and(|ending| ending == "json")
 }
 
-fn read(file: &Path) -> Result<HuntReport, String> {
+pub(super) fn read(file: &Path) -> Result<HuntReport, String> {
     let error = |why: String| format!("cannot read {}: {why}", file.display());
     let report = redrill::reports::saved::json(&crate::saved::text(file)?);
     report

@@ -177,8 +177,10 @@ fn in_cluster(search: &Search<'_>, regressions: &[Regression]) -> Result<Exit, E
         output::message(&format!("the corpus has {drills} for this hunt"));
     }
     // A mistake in its name must cost neither the search nor the earlier result.
-    if let Some(saved) = arguments.baseline.as_deref().and_then(baseline::saved) {
-        saved.or_exit(Exit::Usage)?;
+    if let Some(file) = &arguments.baseline
+        && baseline::is_saved(file)
+    {
+        baseline::read(file).or_exit(Exit::Usage)?;
     }
     let _lock = search.take_folder()?;
     let (mut report, compared, mut news) = match hunt.real().cloned() {

@@ -122,7 +122,7 @@ fn chores_before(change: &Change) -> Vec<Chore> {
     chores
 }
 
-/// Whoever has read only the result may start a node before the script asks for it.
+/// An operator who reads only the result may start a node before the script asks for it.
 fn appendonly_of_starts(change: &Change) -> Sentence {
     let each = change.acts().filter_map(|(node, act)| {
         let Act::ByHand(work) = act else { return None };

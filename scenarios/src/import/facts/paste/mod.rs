@@ -99,7 +99,11 @@ impl List {
 impl File {
     fn new(name: &str, text: &str) -> Self {
         let mut lines = Lines::of(text);
-        let deployment = DeploymentFile::of(text).filter(|_| !lines.has(Kind::Node));
+        let deployment = if lines.has(Kind::Node) {
+            None
+        } else {
+            DeploymentFile::of(text)
+        };
         if deployment.is_some() {
             // Its lines can look like settings, but the command of a container may override or ignore them.
             lines = Lines::of("");
