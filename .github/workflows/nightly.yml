@@ -33,6 +33,10 @@ jobs:
           fetch-depth: 0
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/redrill
+          key: tools-${{ hashFiles('.ci/with-tools', '**/package.json') }}
       - uses: actions/setup-node@v5
         with:
           node-version: 26

@@ -15,5 +15,4 @@ mod engines;
 mod failover;
 mod open_slots;
 mod rules;
-mod soak;
 mod support;

@@ -126,6 +126,17 @@ fn judge(seed: u64, prints: bool) -> Verdict {
 }
 
 #[test]
+fn one_remedy_loses_no_more_writes_than_it_says() {
+    assert_eq!(
+        judge(0, false),
+        Verdict::AsItSays,
+        "{}",
+        REMEDIES.command(0)
+    );
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_remedy_loses_no_more_writes_than_it_says_with_other_lengths_of_the_fault() {
     let seeds = REMEDIES.seeds([0, 3018]);
     let (mut by_verdict, mut results) = (BTreeMap::<Verdict, Vec<u64>>::new(), Vec::new());

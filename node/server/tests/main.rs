@@ -1,4 +1,4 @@
-//! Tests of the server and its binary. They are one binary, because each binary costs a link and runs alone.
+//! Tests of the server. They are one binary, because each binary costs a link and runs alone.
 
 #![allow(
     clippy::expect_used,
@@ -8,6 +8,4 @@
     clippy::wildcard_enum_match_arm
 )]
 
-mod binary;
-mod kill;
 mod shell;

@@ -1,7 +1,6 @@
 //! No message and no file of a command shows a password of its drill.
 
-use std::path::Path;
-
+use crate::support::files;
 use crate::support::redrill;
 use redrill::hunt::Hunt;
 
@@ -25,13 +24,6 @@ fn output(drill: &str, command: &str) -> (i32, String) {
     let done = redrill(folder.path(), &command.split(' ').collect::<Vec<_>>());
     std::fs::remove_file(path).unwrap();
     (done.code, done.out + &done.err + &files(folder.path()))
-}
-
-pub(crate) fn files(path: &Path) -> String {
-    match std::fs::read_dir(path) {
-        Ok(entries) => entries.map(|it| files(&it.unwrap().path())).collect(),
-        Err(_) => String::from_utf8_lossy(&std::fs::read(path).unwrap()).into_owned(),
-    }
 }
 
 /// `instead` proves that the output has the place of the password.

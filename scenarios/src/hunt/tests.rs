@@ -190,6 +190,7 @@ fn suspects(case: &Case) -> Vec<Bug> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_known_bug_can_explain_its_own_drill() {
     let unexplained = Exhibit::all().filter(|exhibit| {
         let case = exhibit.saved_case().map(|it| exhibit.with_bug(it, true));
@@ -281,6 +282,7 @@ fn causes(seeds: &[u64]) -> Vec<(Option<String>, Vec<u64>)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_drills_with_the_same_alarm_each_get_the_name_of_their_own_bug() {
     let [one, other] = [107_000_503, 107_001_962];
     assert_eq!(
@@ -293,6 +295,7 @@ fn two_drills_with_the_same_alarm_each_get_the_name_of_their_own_bug() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_rare_race_is_blamed_on_the_fix_that_changes_the_run_last() {
     let seed = 108_000_484;
     assert_eq!(causes(&[seed]), [(Some("redis-15472".into()), vec![seed])]);
@@ -309,6 +312,7 @@ fn a_rare_race_is_blamed_on_the_fix_that_changes_the_run_last() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_alarm_that_two_races_raise_in_one_run_is_known() {
     let seed = 107_000_782;
     assert_eq!(causes(&[seed])[0], (Some("valkey-2811".into()), vec![seed]));

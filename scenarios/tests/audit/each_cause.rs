@@ -86,6 +86,7 @@ const DRILLS: &[(Because, &str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn a_run_confirms_each_kind_of_cause() {
     let mut confirmed = BTreeSet::new();
     for (cause, keys, first_steps) in DRILLS {

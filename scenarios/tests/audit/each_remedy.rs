@@ -226,6 +226,7 @@ fn amount(harm: Harm, run: &Run) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_confirms_each_remedy_and_then_does_not_repeat_it() {
     let to_do = |run: &Run| {
         sentences::to_do(&run.outcome.summary.markdown())
@@ -261,7 +262,7 @@ fn a_run_confirms_each_remedy_and_then_does_not_repeat_it() {
     }
     assert!(
         failures.is_empty(),
-        "{}\ncargo t --test audit each_remedy",
+        "{}\ncargo t --test audit each_remedy -- --ignored",
         failures.join("\n")
     );
 }

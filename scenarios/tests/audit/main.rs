@@ -84,11 +84,13 @@ const AUDIT: Generated<'_> = Generated {
     test: "--test audit results_agree",
 };
 
+const QUICK_DRILLS: usize = 5;
 const BUILT_IN_DRILLS: usize = 50;
 const REAL_DRILLS: usize = 2;
 
 /// Drills that once had a contradiction. We keep their text, because a seed changes with the generator.
 #[test]
+#[ignore = "slow"]
 fn rare_drills_agree_with_their_event_logs() {
     let open = OpenFailures::of(AUDIT.part);
     let folder = Path::new("tests/audit/rare");
@@ -116,16 +118,25 @@ fn rare_drills_agree_with_their_event_logs() {
     }
     assert!(
         surprises.is_empty(),
-        "{}\ncargo t --test audit rare_drills",
+        "{}\ncargo t --test audit rare_drills -- --ignored",
         surprises.join("\n")
     );
 }
 
 #[test]
+fn a_few_drills_agree_with_their_event_logs() {
+    for seed in default_seeds().take(QUICK_DRILLS) {
+        assert_consistent(seed, None);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn results_agree_with_their_event_logs() {
     let Some(seeds) = AUDIT.chosen_seeds() else {
         default_seeds()
             .take(BUILT_IN_DRILLS)
+            .skip(QUICK_DRILLS)
             .for_each(|seed| assert_consistent(seed, None));
         return;
     };
@@ -141,6 +152,7 @@ fn results_agree_with_their_event_logs() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn results_of_real_servers_agree_with_their_event_logs() {
     if env::var_os("AUDIT_SEEDS").is_some() {
         return;
@@ -260,7 +272,7 @@ fn count_by_kind(seeds: Vec<u64>, server: Option<&str>) {
     }
 }
 
-/// The harness would hide `eprintln!`. `.ci/test` prints the file in its summary.
+/// The harness would hide `eprintln!`. `.ci/run` prints the file in its summary.
 fn not_run(why: &str) {
     let line = format!("NOT RUN: the audit of real servers: {why}\n");
     std::io::stderr().write_all(line.as_bytes()).unwrap();

@@ -20,7 +20,10 @@ const EXCEPTIONS: &[(&str, &str)] = &[
         "on-cluster",
         "two files become one drill before anything runs; tests/other_clusters.rs",
     ),
-    ("program", "needs a process of the user; tests/programs"),
+    (
+        "program",
+        "needs a process of the user; tests/slow/programs",
+    ),
     ("programs", "selects such processes"),
     ("expect.repeated-writes", "counts only their writes"),
     ("operations", "changes only printed commands"),

@@ -75,19 +75,29 @@ struct Suite {
 }
 
 #[test]
+fn a_few_repairs_keep_as_many_writes_as_the_best_simple_way() {
+    judge_random_drills(&[0, 1], true);
+}
+
+#[test]
+#[ignore = "slow"]
 fn the_repair_of_a_random_drill_keeps_as_many_writes_as_the_best_simple_way() {
     let wanted = REPAIRS.chosen_seeds();
     let is_sample = wanted.is_none();
-    let seeds = wanted.unwrap_or_else(|| (0..6).collect());
+    judge_random_drills(&wanted.unwrap_or_else(|| (0..6).collect()), is_sample);
+}
+
+fn judge_random_drills(seeds: &[u64], is_sample: bool) {
     let suite = Suite {
         test: "random_drill",
-        cases: numbered("seed", "REPAIR_SEEDS", &seeds),
+        cases: numbered("seed", "REPAIR_SEEDS", seeds),
         is_sample,
     };
     suite.judge(|index, server| Case::drawn(seeds[index], server));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_way() {
     let states = states::all();
     let wanted = chosen_states(states.len() as u64);
@@ -103,6 +113,7 @@ fn the_repair_of_each_state_of_a_shard_keeps_as_many_writes_as_the_best_simple_w
 
 /// The open failures and each fourth of the others, or all with `LONG_TESTS`.
 #[test]
+#[ignore = "slow"]
 fn the_repair_of_a_saved_drill_keeps_as_many_writes_as_the_best_simple_way() {
     let names = match env::var("REPAIR_DRILL") {
         Ok(name) => vec![name],
@@ -184,7 +195,7 @@ impl Suite {
             if let Some(surprise) = open.surprise(name, failure.as_deref()) {
                 let test = self.test;
                 surprises += &format!(
-                    "{name} {surprise}: {verdict:?}. Repeat it: {server}{selection} cargo t --test repairs {test} -- --nocapture\n"
+                    "{name} {surprise}: {verdict:?}. Repeat it: {server}{selection} cargo t --test repairs {test} -- --include-ignored --nocapture\n"
                 );
             }
         }

@@ -54,7 +54,10 @@ fn example(format: &str) -> String {
 #[test]
 #[ignore = "needs the source of a server"]
 fn each_message_of_the_servers_is_understood_or_unimportant() {
-    let files = std::fs::read_dir(std::env::var_os("SERVER_SOURCES").unwrap()).unwrap();
+    let Some(folder) = std::env::var_os("SERVER_SOURCES") else {
+        return println!("NOT RUN: SERVER_SOURCES names no folder");
+    };
+    let files = std::fs::read_dir(folder).unwrap();
     let sources = files.map(|it| std::fs::read_to_string(it.unwrap().path()).unwrap());
     let formats = sources.flat_map(|it| formats(&it));
     let lines = BTreeSet::from_iter(formats.map(|it| example(&it)));

@@ -140,6 +140,7 @@ fn either_end_of_a_named_pipe_can_come_first() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn ids_times_random_numbers_and_the_order_of_threads_follow_the_seed() {
     let code = python(
         "import random, threading
@@ -184,6 +185,7 @@ fn forbid(calls: &[i64]) {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn in_a_container_addresses_and_the_random_numbers_of_openssl_repeat() {
     forbid(&[
         libc::SYS_unshare,
@@ -199,6 +201,7 @@ fn in_a_container_addresses_and_the_random_numbers_of_openssl_repeat() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_program_takes_the_same_time_in_a_container() {
     let code = python("long = [bytearray(1 << 20) for _ in range(9)]\nprint(time.time_ns())");
     let on_host = run(0, &[&code]);
@@ -207,6 +210,7 @@ fn a_program_takes_the_same_time_in_a_container() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn programs_reach_each_other_by_loopback_unix_sockets_and_files() {
     let addresses = "[(2, ('127.0.0.1', 80)), (1, 'path'), (1, '\\0abstract')]";
     let server = python(&format!(
@@ -224,6 +228,7 @@ print(os.listdir(os.environ['TMPDIR']), socket.gethostbyname('redis-0'))"
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_socket_outside_of_tmpdir_belongs_to_its_run_and_leaves_no_file() {
     let folder = tempfile::tempdir().unwrap();
     let code = python(&format!(
@@ -243,6 +248,7 @@ os.unlink('app'); socket.create_server('app', family=1)",
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn no_real_socket_is_reached_and_each_attempt_is_named() {
     let folder = tempfile::tempdir().unwrap();
     let (path, name) = (folder.path().join("socket"), folder.path().display());
@@ -273,6 +279,7 @@ socket.socket(2, socket.SOCK_DGRAM).sendto(b'x', ('127.0.0.1', {}))",
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn no_signal_reaches_a_process_outside() {
     use std::os::unix::process::CommandExt;
     let mut target = Command::new("sleep")
@@ -294,6 +301,7 @@ print(call(424, os.open(f'/proc/{{id}}', 0), 9, 0, 0), call(72, 0, fcntl.F_SETOW
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_call_that_is_not_simulated_fails_and_is_named() {
     let done = run(0, &[&python("os.chroot('/')")]);
     assert!(done.output.contains("not implemented"), "{done:?}");

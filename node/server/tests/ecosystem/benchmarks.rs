@@ -1,5 +1,5 @@
 //! Benchmarks that compare `redrill-server` with `redis-server`. They take minutes and only run on
-//! request: `cargo test --release -p redrill-server --test ecosystem -- --ignored --nocapture`.
+//! request: `cargo test --release -p redrill-server --test ecosystem benchmark_ -- --ignored --nocapture`.
 
 use std::fmt::Write as _;
 use std::io::{Read, Write as _};

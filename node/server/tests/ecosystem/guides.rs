@@ -16,12 +16,13 @@ pub(crate) const TESTS: &[Test] = &[
         needs: &[Tool::RedisTools],
         run: sharding_and_masterless_failover,
     },
-    Test {
-        name: "guide_002_how_to_set_up_redis_cluster_for_high_availability",
-        needs: &[Tool::RedisTools, Tool::PythonClient],
-        run: how_to_set_up_redis_cluster_for_high_availability,
-    },
 ];
+
+pub(crate) const LONG_TESTS: &[Test] = &[Test {
+    name: "guide_002_how_to_set_up_redis_cluster_for_high_availability",
+    needs: &[Tool::RedisTools, Tool::PythonClient],
+    run: how_to_set_up_redis_cluster_for_high_availability,
+}];
 
 #[track_caller]
 fn assert_contains(text: &str, wanted: &[&str]) {

@@ -9,7 +9,13 @@ use crate::Test;
 use crate::sandbox::{Sandbox, ServerKind};
 use crate::tools::Tool;
 
-pub(crate) const TESTS: &[Test] = &[
+pub(crate) const TESTS: &[Test] = &[Test {
+    name: "redis_cli_makes_backups_and_reads_command_docs",
+    needs: &[Tool::RedisTools],
+    run: redis_cli_features,
+}];
+
+pub(crate) const LONG_TESTS: &[Test] = &[
     Test {
         name: "redis_benchmark_runs_without_errors",
         needs: &[Tool::RedisTools],
@@ -24,11 +30,6 @@ pub(crate) const TESTS: &[Test] = &[
         name: "a_client_that_does_not_read_is_disconnected",
         needs: &[Tool::RedisTools],
         run: slow_reader,
-    },
-    Test {
-        name: "redis_cli_makes_backups_and_reads_command_docs",
-        needs: &[Tool::RedisTools],
-        run: redis_cli_features,
     },
     Test {
         name: "incomplete_commands_do_not_block_other_clients",

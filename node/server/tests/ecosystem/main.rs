@@ -61,8 +61,10 @@ fn main() -> ExitCode {
     for (tests, load) in groups {
         trials.extend(tests.iter().map(|test| trial(test, load, &tools)));
     }
-    let benchmarks = benchmarks::TESTS.iter();
-    trials.extend(benchmarks.map(|test| trial(test, Load::Heavy, &tools).with_ignored_flag(true)));
+    let ignored = [guides::LONG_TESTS, load::LONG_TESTS, benchmarks::TESTS];
+    for test in ignored.into_iter().flatten() {
+        trials.push(trial(test, Load::Heavy, &tools).with_ignored_flag(true));
+    }
     libtest_mimic::run(&arguments, trials).exit_code()
 }
 

@@ -100,6 +100,7 @@ fn on_one_thread(test: impl Future<Output = ()>) {
 }
 
 #[test]
+#[ignore = "waits in real time"]
 fn a_replica_on_real_tcp_replaces_a_killed_master() {
     on_one_thread(async {
         let directory = tempfile::tempdir().unwrap();

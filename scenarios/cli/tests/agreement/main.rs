@@ -57,6 +57,18 @@ use truth::Truth;
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs several loopback addresses")]
+fn the_commands_agree_about_the_first_example() {
+    let example = &EXAMPLES[0];
+    let mistakes = mistakes(Some(&judge(example.seed, false)), Some(example));
+    assert!(
+        mistakes.is_empty(),
+        "{mistakes:#?}\nAGREEMENT_SEEDS={} cargo t --test agreement -- --ignored --nocapture",
+        example.seed
+    );
+}
+
+#[test]
+#[ignore = "slow, and needs the loopback addresses of Linux"]
 fn the_commands_agree_with_each_other_and_with_what_happens() {
     let part = if env::var_os("AGREEMENT_SERVER").is_some() {
         "agreement-real"

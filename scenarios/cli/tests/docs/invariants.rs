@@ -1,7 +1,7 @@
 //! Checks the page about invariants: it has every invariant, its examples print what it shows, and its
 //! advice helps.
 
-use crate::docs::root;
+use crate::support::root;
 use crate::support::{one_line, redrill};
 use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
 

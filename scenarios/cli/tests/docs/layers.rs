@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::root;
+use crate::support::root;
 
 const SIM: &str = "scenario log machine client judge director worlds";
 

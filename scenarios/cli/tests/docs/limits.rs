@@ -2,7 +2,7 @@
 
 use redrill::sim::limits::{ALL, Limit};
 
-use crate::docs::root;
+use crate::support::root;
 
 #[test]
 fn the_manual_lists_all_limits() {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::docs::root;
-use crate::support::installed::Tool;
+use crate::support::installed::needs;
 use crate::support::redrill;
+use crate::support::root;
 
 /// A text file of the manual: a page, or an example that users copy.
 struct Page {
@@ -252,7 +252,7 @@ fn every_command_and_option_that_a_message_suggests_exists() {
         "sim/src",
     ]
     .map(|name| {
-        let text = crate::passwords::files(&root().join(name)).replace("\\\n", " ");
+        let text = crate::support::files(&root().join(name)).replace("\\\n", " ");
         let quoted = text
             .split('`')
             .filter(|span| span.starts_with("redrill ") && !span.contains('\n'));
@@ -358,9 +358,24 @@ fn examples_install_the_command_and_name_no_address_of_the_repository() {
 
 #[test]
 fn every_example_of_a_drill_is_valid() {
+    assert_drills_are_valid(|page| !is_about_real_servers(page), &[]);
+}
+
+#[test]
+#[ignore = "needs Redis"]
+fn every_example_of_a_drill_for_real_servers_is_valid() {
+    needs!(RedisServer);
+    assert_drills_are_valid(is_about_real_servers, &["--server", "redis-server"]);
+}
+
+fn is_about_real_servers(page: &Page) -> bool {
+    page.name.ends_with("real-servers.md")
+}
+
+fn assert_drills_are_valid(is_meant: fn(&Page) -> bool, options: &[&str]) {
     let folder = tempfile::tempdir().unwrap();
     let mut invalid = Vec::new();
-    for page in pages(&[".md"]) {
+    for page in pages(&[".md"]).into_iter().filter(is_meant) {
         let (_, blocks) = parts(&page.text);
         let drills = blocks.iter().filter(|(language, code)| {
             *language == "toml" && !code.contains("dependencies]") && !code.contains("trace = ")
@@ -368,13 +383,7 @@ fn every_example_of_a_drill_is_valid() {
         for (_, drill) in drills {
             let path = folder.path().join("drill.toml");
             std::fs::write(path, drill).unwrap();
-            let mut arguments = vec!["check", "--quiet", "drill.toml"];
-            if page.name.ends_with("real-servers.md") {
-                if Tool::RedisServer.is_missing() {
-                    continue;
-                }
-                arguments.extend(["--server", "redis-server"]);
-            }
+            let arguments = [&["check", "--quiet", "drill.toml"], options].concat();
             let done = redrill(folder.path(), &arguments);
             if done.code != 0 {
                 invalid.push(format!("{}:\n{drill}\n{}", page.name, done.err));

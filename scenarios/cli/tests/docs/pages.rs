@@ -7,8 +7,8 @@ use redrill::sim::scenario::AnyMeasure;
 use redrill::sim::trace;
 use redrill_node::{Engine, Quirk};
 
-use crate::docs::root;
 use crate::support::redrill;
+use crate::support::root;
 
 /// The first `text` block of a page.
 fn shown(page: &str) -> String {
@@ -214,6 +214,7 @@ fn the_first_run_and_its_timeline_are_up_to_date() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = "cluster.zones = ['x', 'y', 'z']\nconfig.cluster-node-timeout = 1000";

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::root;
+use crate::support::root;
 
 /// Each page, and the folder in which its codes have a file of their name.
 const PAGES: [(&str, &str); 2] = [

@@ -29,10 +29,20 @@ use referee::{Case, Referee};
 use servers::Servers;
 
 #[test]
+fn one_drawn_cluster_gives_no_wrong_answer() {
+    judge_drawn(&[4]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn drawn_evidence_gives_no_wrong_answer() {
+    judge_drawn(&[28, 35, 39]);
+}
+
+fn judge_drawn(sample: &[u64]) {
     for_each_seed(
         ["evidence", "--test main evidence::drawn"],
-        &[4, 28, 35, 39],
+        sample,
         |referee, case| {
             let cluster = Cluster::draw(&mut case.dice);
             let collection = Collection::draw(&mut case.dice, &cluster);
@@ -42,7 +52,7 @@ fn drawn_evidence_gives_no_wrong_answer() {
 }
 
 #[test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs several loopback addresses")]
+#[ignore = "needs Redis, and the loopback addresses of Linux"]
 fn real_servers_give_no_wrong_answer() {
     needs!(RedisServer, RedisCli);
     let program = std::env::var("EVIDENCE_SERVER").unwrap_or_else(|_| "redis-server".to_owned());

@@ -59,7 +59,7 @@ pub(crate) fn lacks(what: &str) {
     not_run(what);
 }
 
-/// Says that a test, or a part of it, did not run. The harness would hide `eprintln!`. `.ci/test` prints the file in its summary.
+/// Says that a test, or a part of it, did not run. The harness would hide `eprintln!`. `.ci/run` prints the file in its summary.
 pub(crate) fn not_run(why: &str) {
     let test = std::thread::current().name().unwrap_or_default().to_owned();
     let line = format!("NOT RUN: {test}: {why}\n");

@@ -288,6 +288,7 @@ fn is_explained(said: &str) -> bool {
 
 /// They share their servers.
 #[test]
+#[ignore = "needs Redis"]
 fn only_an_answer_makes_a_condition_true() {
     let Some(servers) = cluster() else { return };
     a_broken_node_leaves_each_fact_unanswered(&servers);

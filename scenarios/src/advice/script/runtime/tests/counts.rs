@@ -43,6 +43,7 @@ fn client(servers: &Servers) -> String {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_count_of_all_slots_makes_a_cache_that_is_nearly_full_evict_no_key() {
     let Some(servers) = filled() else { return };
     let memory = servers.ask("master", "INFO memory");
@@ -55,6 +56,7 @@ fn a_count_of_all_slots_makes_a_cache_that_is_nearly_full_evict_no_key() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_user_who_may_run_no_script_gets_the_same_counts() {
     let Some(servers) = filled() else { return };
     for rule in ["+@all", "-@scripting"] {
@@ -76,6 +78,7 @@ esac"#;
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn only_keys_that_were_removed_since_redrill_looked_excuse_a_low_count() {
     let Some(servers) = filled() else { return };
     let expiries = (0..KEYS / 2).map(|key| format!("PEXPIRE {{b}}{key} 200\n"));

@@ -88,6 +88,7 @@ impl Servers {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_repair_resumes_after_a_confirmation_and_repeats_the_check_before_it() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -112,6 +113,7 @@ fn a_repair_resumes_after_a_confirmation_and_repeats_the_check_before_it() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_rewritten_repair_takes_neither_the_progress_nor_the_confirmation_of_the_old_one() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -127,6 +129,7 @@ fn a_rewritten_repair_takes_neither_the_progress_nor_the_confirmation_of_the_old
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_hanging_node_stops_only_the_repair_that_needs_it() {
     let Some(servers) = two_nodes("STOP") else {
         return;
@@ -140,6 +143,7 @@ fn a_hanging_node_stops_only_the_repair_that_needs_it() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_node_that_hangs_at_its_command_stops_the_repair_and_a_second_start_goes_on() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -154,6 +158,7 @@ fn a_node_that_hangs_at_its_command_stops_the_repair_and_a_second_start_goes_on(
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_count_that_is_false_stops_a_repair_without_a_wait() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -179,6 +184,7 @@ fn a_script_names_all_missing_variables_at_once() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn check_says_what_it_has_checked_and_what_not() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -209,6 +215,7 @@ fn check_says_what_it_has_checked_and_what_not() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_refusal_is_called_harmless_or_stops() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -225,6 +232,7 @@ fn a_refusal_is_called_harmless_or_stops() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_pasted_block_ends_at_a_refusal_and_leaves_the_shell_open() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -249,6 +257,7 @@ fn a_pasted_block_ends_at_a_refusal_and_leaves_the_shell_open() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn a_repair_that_stops_names_the_nodes_that_it_leaves_barred() {
     let Some(servers) = two_nodes("KILL") else {
         return;
@@ -276,6 +285,7 @@ fn a_repair_that_stops_names_the_nodes_that_it_leaves_barred() {
 }
 
 #[test]
+#[ignore = "needs Redis"]
 fn an_empty_line_after_a_pasted_block_is_no_confirmation() {
     let Some(servers) = two_nodes("KILL") else {
         return;
