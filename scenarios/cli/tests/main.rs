@@ -9,6 +9,7 @@
 
 mod docs;
 mod evidence;
+mod golden;
 mod kubernetes;
 mod passwords;
 mod sessions;
