@@ -110,7 +110,8 @@ pub mod internal {
     pub use crate::drill::objectives::limits_as_overrides;
     pub use crate::drill::stand_ins::replace_passwords;
     pub use crate::drill::text_file::{
-        NotText, check_size, decode_text, file_name, read_file, read_stream, read_text_file,
+        check_size, check_text, decode_text, decode_text_lossy, decoded, file_name, read_file,
+        read_stream, read_text_file,
     };
     pub use crate::drill::{
         even_slots, keys, named_files, record, selector_words, slowest_failover_us, tables,

@@ -43,8 +43,6 @@ impl Results {
 /// # Errors
 /// [`BadResults::NotJson`]
 pub fn json(text: &str) -> Result<Value, BadResults> {
-    // PowerShell and some editors begin a file with a byte order mark.
-    let text = text.trim_start_matches('\u{feff}');
     serde_json::from_str(text).map_err(BadResults::NotJson)
 }
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
 use redrill::import::Kubernetes;
-use redrill::internal::{decode_text, read_file, read_stream};
+use redrill::internal::{decode_text_lossy, read_file, read_stream};
 
 use crate::output;
 
@@ -35,10 +35,10 @@ impl KubernetesArguments {
                 read_file(path, Kubernetes::MOST_MB),
             ),
         };
-        let bytes = bytes.map_err(|error| InvalidDrill::about_file(&shown, &error.to_string()))?;
         // A Windows console can save annotations in any encoding, and we read none of them.
-        let text = decode_text(bytes.clone())
-            .unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
+        let text = bytes
+            .and_then(|bytes| decode_text_lossy(&bytes))
+            .map_err(|error| InvalidDrill::about_file(&shown, &error.to_string()))?;
         Kubernetes::parse(&text, &shown).map(Some)
     }
 }

@@ -1,11 +1,11 @@
 //! Reads the files that commands saved earlier.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use flate2::bufread::MultiGzDecoder;
-use redrill::internal::{check_size, decode_text, read_text_file};
+use redrill::internal::{check_size, decoded, read_text_file};
 use redrill::sim::limits::RESULT_MB;
 use redrill::sim::panics;
 use redrill::sim::trace::Trace;
@@ -77,12 +77,7 @@ pub(crate) fn log(path: &Path) -> Result<Trace, String> {
         if matches!(start, [0x1f, 0x8b, ..]) {
             return unpacked_log(file);
         }
-        if !matches!(start, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]) {
-            return trace_io::read(file);
-        }
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(cannot_open)?;
-        trace_io::read(Cursor::new(decode_text(bytes).unwrap_or_default()))
+        trace_io::read(BufReader::new(decoded(file)))
     };
     let trace = read(&path).map_err(|error| {
         let because = std::error::Error::source(&error);
@@ -100,7 +95,7 @@ pub(crate) fn log(path: &Path) -> Result<Trace, String> {
 
 fn unpacked_log(file: impl BufRead) -> Result<Trace, TraceError> {
     let mut unpacked = MultiGzDecoder::new(file).take(MOST_UNPACKED_MB * 1_000_000 + 1);
-    let trace = trace_io::read(BufReader::new(&mut unpacked));
+    let trace = trace_io::read(BufReader::new(decoded(&mut unpacked)));
     if unpacked.limit() == 0 {
         let problem =
             format!("it unpacks to more than {MOST_UNPACKED_MB} MB; unpack it with gunzip first");

@@ -135,7 +135,7 @@ pub fn read_text(path: &Path) -> Result<String, InvalidDrill> {
         };
         unreadable(error.to_string(), help)
     })?;
-    crate::drill::text_file::decode_text(bytes)
+    crate::drill::text_file::decode_text(&bytes)
         .map_err(|error| unreadable(error.to_string(), "save the file as UTF-8 text"))
 }
 

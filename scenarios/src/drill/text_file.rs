@@ -1,28 +1,20 @@
-//! Reads text files as people save them. PowerShell writes UTF-16 with `>`, and so do some editors.
+//! Reads text files: UTF-8, or UTF-16 with a byte order mark, which PowerShell writes with `>`.
 
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use redrill_sim::limits::Limit;
 
 const MEGABYTE: u64 = 1_000_000;
-
-/// The file is not text.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("line {line} is not valid UTF-8")]
-pub struct NotText {
-    /// Counted from 1.
-    pub line: usize,
-}
 
 /// Reads a text file, see [`decode_text`]. `most` is the limit for its size.
 ///
 /// # Errors
 /// If the file cannot be read, is too large, or is not text.
 pub fn read_text_file(path: &Path, most: Limit) -> io::Result<String> {
-    decode_text(read_file(path, most)?)
-        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+    decode_text(&read_file(path, most)?)
 }
 
 /// Reads a file. `most` is the limit for its size.
@@ -54,37 +46,59 @@ pub fn check_size(bytes: u64, most: Limit) -> io::Result<()> {
     fits.map_err(|error| io::Error::new(io::ErrorKind::FileTooLarge, error))
 }
 
-/// Decodes UTF-8 or UTF-16. The text has no byte order mark.
-///
-/// # Errors
-/// [`NotText`] if the bytes are something else.
-pub fn decode_text(bytes: Vec<u8>) -> Result<String, NotText> {
-    let utf_16 = |unit: fn([u8; 2]) -> u16, start: usize| {
-        let (units, _) = bytes[start..].as_chunks();
-        let units: Vec<u16> = units.iter().copied().map(unit).collect();
-        String::from_utf16_lossy(&units)
+/// The stream in UTF-8, without its byte order mark. A stream without a mark is passed on as it is.
+pub fn decoded<R: Read>(stream: R) -> impl Read + use<R> {
+    DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(stream)
+}
+
+/// Refuses a [`decoded`] text in which a reader would find no words or no lines. Its start is enough.
+pub fn check_text(text: &[u8]) -> io::Result<()> {
+    if let [1..=0x7f, 0, ..] | [0, 1..=0x7f, ..] = text {
+        return Err(not_text(
+            "it has zero bytes, like UTF-16 without a byte order mark: save it as UTF-8",
+        ));
+    }
+    // A terminal ends lines with CR CR LF, and a cell of a table can contain LF.
+    let count = |end: u8| {
+        text.trim_ascii_end()
+            .iter()
+            .filter(|byte| **byte == end)
+            .count()
     };
-    match bytes[..] {
-        [0xff, 0xfe, ..] => return Ok(utf_16(u16::from_le_bytes, 2)),
-        [0xfe, 0xff, ..] => return Ok(utf_16(u16::from_be_bytes, 2)),
-        // Without a mark: a text that we can read begins with an ASCII character.
-        [1..=0x7f, 0, ..] => return Ok(utf_16(u16::from_le_bytes, 0)),
-        [0, 1..=0x7f, ..] => return Ok(utf_16(u16::from_be_bytes, 0)),
-        _ => {}
+    if count(b'\r') > 2 * count(b'\n') {
+        return Err(not_text(
+            "its lines end with CR alone: save it with LF or CRLF",
+        ));
     }
-    let mut text = String::from_utf8(bytes).map_err(|error| {
+    Ok(())
+}
+
+/// The text of a file.
+pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
+    String::from_utf8(checked(bytes)?).map_err(|error| {
         let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = valid.iter().filter(|byte| **byte == b'\n').count() + 1;
-        NotText { line }
-    })?;
-    if text.starts_with('\u{feff}') {
-        text.remove(0);
-    }
-    if text.contains('\r') && !text.contains('\n') {
-        // Excel for Mac offers such files.
-        text = text.replace('\r', "\n");
-    }
+        let line = valid.split(|byte| *byte == b'\n').count();
+        not_text(&format!("line {line} is not valid UTF-8"))
+    })
+}
+
+/// The text of a file whose comments may have any encoding. Bytes that are not UTF-8 become `�`.
+pub fn decode_text_lossy(bytes: &[u8]) -> io::Result<String> {
+    checked(bytes).map(String::from_utf8_lossy_owned)
+}
+
+fn checked(bytes: &[u8]) -> io::Result<Vec<u8>> {
+    let mut text = Vec::with_capacity(bytes.len());
+    decoded(bytes).read_to_end(&mut text)?;
+    check_text(&text)?;
     Ok(text)
+}
+
+fn not_text(why: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, why)
 }
 
 /// Makes a text usable as a part of a file name.
@@ -124,25 +138,41 @@ mod tests {
         }
     }
 
+    fn utf_16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(bytes).collect()
+    }
+
     #[test]
     fn utf_8_and_both_kinds_of_utf_16_give_the_same_text() {
-        let text = "name = \"größer 🦀\"\r\n";
-        let marked = format!("\u{feff}{text}");
-        let utf_16 =
-            |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
-        let files: [Vec<u8>; 6] = [
-            text.into(),
-            marked.clone().into(),
-            utf_16(&marked, u16::to_le_bytes),
-            utf_16(&marked, u16::to_be_bytes),
-            utf_16(text, u16::to_le_bytes),
-            utf_16(text, u16::to_be_bytes),
-        ];
-        for bytes in files {
-            assert_eq!(decode_text(bytes).as_deref(), Ok(text));
+        for text in ["name = \"größer 🦀\"\r\n", "a\r\r\nb\r\r\n", "a\r", "a", ""] {
+            let marked = format!("\u{feff}{text}");
+            for bytes in [
+                text.into(),
+                utf_16(&marked, u16::to_le_bytes),
+                utf_16(&marked, u16::to_be_bytes),
+                marked.into_bytes(),
+            ] {
+                assert_eq!(decode_text(&bytes).unwrap(), text, "{bytes:?}");
+            }
         }
-        assert_eq!(decode_text(b"a\rb\r".into()).as_deref(), Ok("a\nb\n"));
-        let latin_1 = b"one\ntwo \xe9\n".to_vec();
-        assert_eq!(decode_text(latin_1), Err(NotText { line: 2 }));
+    }
+
+    #[test]
+    fn other_text_is_refused_with_the_cause() {
+        for (bytes, cause) in [
+            (
+                utf_16("a = 1", u16::to_le_bytes),
+                "without a byte order mark",
+            ),
+            (
+                utf_16("a = 1", u16::to_be_bytes),
+                "without a byte order mark",
+            ),
+            (b"a\rb\r".into(), "CR alone"),
+            (b"one\ntwo \xe9\n".into(), "line 2 is not valid UTF-8"),
+        ] {
+            let error = decode_text(&bytes).unwrap_err().to_string();
+            assert!(error.contains(cause), "{error}");
+        }
     }
 }

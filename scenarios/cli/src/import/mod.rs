@@ -13,7 +13,8 @@ use self::access::Access;
 use redrill::InvalidDrill;
 use redrill::import::{Login, RealCluster, ZoneRule};
 use redrill::internal::{
-    DeploymentFile, Diagnosis, Examined, decode_text, join, read_file, read_stream,
+    DeploymentFile, Diagnosis, Examined, decode_text, decode_text_lossy, join, read_file,
+    read_stream,
 };
 use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
 use redrill::sim::limits::TEXT_MB;
@@ -317,9 +318,9 @@ fn ask_with(
 /// Reads a file or standard input.
 fn read(file: &Path) -> Result<(String, String, RealCluster), InvalidDrill> {
     let (shown, text) = if file == Path::new("-") {
-        let bytes = read_stream(std::io::stdin(), TEXT_MB).map_err(|error| error.to_string());
-        let text = bytes.and_then(|bytes| decode_text(bytes).map_err(|error| error.to_string()));
-        let text = text.map_err(|why| InvalidDrill::about_file("standard input", &why))?;
+        let text = read_stream(std::io::stdin(), TEXT_MB)
+            .and_then(|bytes| decode_text(&bytes))
+            .map_err(|error| InvalidDrill::about_file("standard input", &error.to_string()))?;
         ("standard input".to_owned(), text)
     } else {
         (file.display().to_string(), redrill::read_text(file)?)
@@ -335,11 +336,11 @@ fn read(file: &Path) -> Result<(String, String, RealCluster), InvalidDrill> {
 
 /// Reads a `redis.conf`. Its comments may have any encoding.
 pub(crate) fn configuration(path: &Path) -> Result<String, InvalidDrill> {
-    let bytes = read_file(path, TEXT_MB).map_err(|error| {
-        InvalidDrill::about_file(&path.display().to_string(), &error.to_string())
-    })?;
-    let text = decode_text(bytes.clone());
-    let text = text.unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
+    let text = read_file(path, TEXT_MB)
+        .and_then(|bytes| decode_text_lossy(&bytes))
+        .map_err(|error| {
+            InvalidDrill::about_file(&path.display().to_string(), &error.to_string())
+        })?;
     match DeploymentFile::of(&text) {
         Some(file) => Err(file.refusal(&path.display().to_string())),
         None => Ok(text),

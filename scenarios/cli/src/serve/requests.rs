@@ -129,7 +129,7 @@ impl Control {
         body: Vec<u8>,
         sender: Sender,
     ) -> Answer {
-        let body = redrill::internal::decode_text(body).map_err(invalid)?;
+        let body = redrill::internal::decode_text(&body).map_err(invalid)?;
         match (method, path) {
             ("GET", "/") => Ok(self.describe()),
             ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),

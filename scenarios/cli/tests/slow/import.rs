@@ -190,13 +190,32 @@ fn powershell_and_editors_save_other_encodings() {
     let text = SIX_NODES.replace('\n', "\r\n");
     for bytes in [
         utf_16(&format!("\u{feff}{text}")),
-        utf_16(&text),
         format!("\u{feff}{text}").into_bytes(),
     ] {
         std::fs::write(folder.path().join("nodes.txt"), bytes).unwrap();
         let done = redrill(folder.path(), &["import", "nodes.txt"]);
         let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
         assert_eq!(nodes(&drill.scenario), expected);
+    }
+}
+
+#[test]
+fn a_list_or_a_log_in_another_form_is_refused_with_the_cause() {
+    let folder = tempfile::tempdir().unwrap();
+    let unmarked = SIX_NODES
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
+    for (bytes, cause) in [
+        (unmarked, "UTF-16 without a byte order mark"),
+        (SIX_NODES.replace('\n', "\r").into_bytes(), "CR alone"),
+    ] {
+        std::fs::write(folder.path().join("nodes.txt"), bytes).unwrap();
+        for command in ["import", "incident"] {
+            let done = redrill(folder.path(), &[command, "nodes.txt"]);
+            assert_ne!(done.code, 0);
+            assert!(one_line(&done.err).contains(cause), "{}", done.err);
+        }
     }
 }
 

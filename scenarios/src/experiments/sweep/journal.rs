@@ -121,7 +121,7 @@ impl Journal {
             read => read.map_err(failed)?,
         };
         let size = bytes.len();
-        let text = decode_text(bytes).map_err(|error| failed(io::Error::other(error)))?;
+        let text = decode_text(&bytes).map_err(failed)?;
         let mut text = whole_lines(text);
         let finished = read(&path, &text, difference, read_run)?;
         if finished.is_empty() {

@@ -9,12 +9,12 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use memchr::memchr_iter;
 use memchr::memmem::find;
+use redrill::internal::check_text;
 use serde_json::{Map, Value};
 
 use super::csv_columns::{self, Layout, Naming};
 use super::line_prefixes::{Entry, Role};
 use super::node_labels::{Fields, Label};
-use super::open_files::{LARGEST_PIECE, LineEnds};
 use super::other_text::Collector;
 use super::{dates, json_records};
 
@@ -34,12 +34,15 @@ pub(super) struct Scanner<'a, F> {
 /// The format of a file is decided by its first bytes.
 const HEAD: u64 = 1 << 18;
 
+/// In bytes. A line must fit into memory.
+const LONGEST_LINE: u64 = 500_000_000;
+
 impl<F: FnMut(u32, Label, &Entry<'_>)> Scanner<'_, F> {
     /// For a table, returns which of its columns names the node.
     pub(super) fn scan(&mut self, mut file: impl Read) -> io::Result<Naming> {
         let mut head = Vec::new();
         (&mut file).take(HEAD).read_to_end(&mut head)?;
-        let file = LineEnds::new(&mut head, file);
+        check_text(&head)?;
         let file = BufReader::with_capacity(HEAD as usize, head.as_slice().chain(file));
         let mut naming = Naming::Known;
         if begins_document(&head) {
@@ -66,7 +69,7 @@ impl<F: FnMut(u32, Label, &Entry<'_>)> Scanner<'_, F> {
     fn lines(&mut self, mut file: impl BufRead) -> io::Result<()> {
         let (mut line, mut number) = (Vec::new(), 0_u32);
         while (&mut file)
-            .take(LARGEST_PIECE)
+            .take(LONGEST_LINE)
             .read_until(b'\n', &mut line)?
             > 0
         {
@@ -367,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_may_have_any_titles_lines_before_them_and_any_line_ends() {
+    fn a_table_may_have_any_titles_and_lines_before_them() {
         let rows = "5,n1,LINE\n6,n2,LINE\n7,n1,\"LINE\"\n8,n2,LINE\n";
         for start in [
             "time,host,message\n",
@@ -377,7 +380,7 @@ mod tests {
             ",source,event\n",
             "",
         ] {
-            for (delimiter, end) in [(",", "\n"), (";", "\r\n"), (",", "\r")] {
+            for (delimiter, end) in [(",", "\n"), (";", "\r\n")] {
                 let table = format!("{start}{rows}")
                     .replace(',', delimiter)
                     .replace('\n', end);
@@ -392,7 +395,7 @@ mod tests {
 
     #[test]
     fn a_plain_log_with_commas_is_no_table() {
-        let log = "Hello, here is my log\rn1 | LINE, more\rn1 | LINE\rn1 | LINE\r";
+        let log = "Hello, here is my log\nn1 | LINE, more\nn1 | LINE\nn1 | LINE\n";
         assert_eq!(found(log, None), ["n1 Text, more", "n1 Text", "n1 Text"]);
         for log in [
             "n1 | Starting\nn1 | LINE",

@@ -1,7 +1,7 @@
 //! Opens logs as people have them: in folders, compressed, in UTF-16, or from a pipe.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -9,10 +9,7 @@ use flate2::bufread::MultiGzDecoder;
 use rustc_hash::FxHashSet;
 use tiny_sort::stable::sort_by;
 
-use redrill::internal::decode_text;
-
-/// The largest line or file in UTF-16, in bytes. These must fit into memory.
-pub(super) const LARGEST_PIECE: u64 = 500_000_000;
+use redrill::internal::decoded;
 
 /// Where the header of a tar archive has its mark.
 const TAR_MARK: std::ops::Range<usize> = 257..262;
@@ -77,21 +74,26 @@ impl LogFile {
     }
 
     /// Its text in UTF-8. A file with the data of a server has none.
-    pub(super) fn open(&self) -> io::Result<Box<dyn BufRead>> {
-        let mut text = if self.is_standard_input() {
-            decoded(BufReader::with_capacity(BUFFER, io::stdin()))?
+    pub(super) fn open(&self) -> io::Result<Box<dyn Read>> {
+        if self.is_standard_input() {
+            text_of(io::stdin())
         } else {
-            decoded(BufReader::with_capacity(BUFFER, File::open(&self.path)?))?
-        };
-        if text.fill_buf()?.get(TAR_MARK) == Some(b"ustar") {
-            let why = "it is a tar archive: unpack it, and give redrill the folder";
-            return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+            text_of(File::open(&self.path)?)
         }
-        if is_data(text.fill_buf()?) {
-            return Ok(Box::new(io::empty()));
-        }
-        Ok(text)
     }
+}
+
+fn text_of(file: impl Read + 'static) -> io::Result<Box<dyn Read>> {
+    let mut bytes = unpacked(BufReader::with_capacity(BUFFER, file))?;
+    let start = bytes.fill_buf()?;
+    if start.get(TAR_MARK) == Some(b"ustar") {
+        let why = "it is a tar archive: unpack it, and give redrill the folder";
+        return Err(io::Error::new(io::ErrorKind::Unsupported, why));
+    }
+    if is_data(start) {
+        return Ok(Box::new(io::empty()));
+    }
+    Ok(Box::new(decoded(bytes)))
 }
 
 /// Whether it is the start of a snapshot or of an append-only file. These can have gigabytes, and values that look like logs.
@@ -108,13 +110,12 @@ fn is_data(start: &[u8]) -> bool {
         || digits_after(b"#TS:").is_some()
 }
 
-fn decoded(mut file: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
+fn unpacked(mut file: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
     let unsupported = |what: &str, command: &str| {
         let why = format!("it is compressed with {what}: use {command} FILE | redrill incident -");
         Err(io::Error::new(io::ErrorKind::Unsupported, why))
     };
     match file.fill_buf()? {
-        // Compressed logs are read as UTF-8, not as UTF-16.
         [0x1f, 0x8b, ..] => Ok(Box::new(BufReader::with_capacity(
             BUFFER,
             MultiGzDecoder::new(file),
@@ -123,64 +124,8 @@ fn decoded(mut file: impl BufRead + 'static) -> io::Result<Box<dyn BufRead>> {
         [0xfd, b'7', b'z', ..] => unsupported("xz", "xz -dc"),
         [b'B', b'Z', b'h', ..] => unsupported("bzip2", "bzip2 -dc"),
         [b'P', b'K', 3, 4, ..] => unsupported("zip", "unzip -p"),
-        // PowerShell writes UTF-16 with `>`.
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-            let text = decode_text(whole(file)?).unwrap_or_default();
-            Ok(Box::new(Cursor::new(text)))
-        }
-        [0xef, 0xbb, 0xbf, ..] => {
-            file.consume(3);
-            Ok(Box::new(file))
-        }
         _ => Ok(Box::new(file)),
     }
-}
-
-/// The rest of a file whose lines may end with CR alone, as in Excel's "CSV (Macintosh)". They end with LF here.
-pub(super) struct LineEnds<R> {
-    rest: R,
-    has_cr: bool,
-}
-
-impl<R> LineEnds<R> {
-    /// Also changes the line ends of `head`, which is the start of the file.
-    pub(super) fn new(head: &mut [u8], rest: R) -> Self {
-        // A terminal ends lines with CR CR LF, and a cell of a table can contain LF.
-        let count = |byte| memchr::memchr_iter(byte, head).count();
-        let ends = Self {
-            rest,
-            has_cr: count(b'\r') > 2 * count(b'\n') + 1 || count(b'\n') == 0 && count(b'\r') > 0,
-        };
-        ends.change(head);
-        ends
-    }
-
-    fn change(&self, bytes: &mut [u8]) {
-        if self.has_cr {
-            bytes
-                .iter_mut()
-                .filter(|it| **it == b'\r')
-                .for_each(|it| *it = b'\n');
-        }
-    }
-}
-
-impl<R: Read> Read for LineEnds<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let count = self.rest.read(buffer)?;
-        self.change(&mut buffer[..count]);
-        Ok(count)
-    }
-}
-
-/// Reads what cannot be read line by line.
-fn whole(file: impl Read) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    if file.take(LARGEST_PIECE).read_to_end(&mut bytes)? as u64 == LARGEST_PIECE {
-        let why = "it is too large for its format: export a shorter time, or as lines of UTF-8";
-        return Err(io::Error::new(io::ErrorKind::Unsupported, why));
-    }
-    Ok(bytes)
 }
 
 /// `redis.log` for `redis.log.2.gz`, `redis.log-20261224` and `redis.log.2026-12-24`.
@@ -206,17 +151,25 @@ mod tests {
     use super::*;
 
     fn text(bytes: Vec<u8>) -> io::Result<String> {
-        io::read_to_string(decoded(Cursor::new(bytes))?)
+        io::read_to_string(text_of(io::Cursor::new(bytes))?)
     }
 
     #[test]
     fn compressed_and_utf_16_logs_have_the_same_text() {
         let plain = "first\n\nthird line";
         let marked = format!("\u{feff}{plain}");
-        let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
-        gzip.write_all(plain.as_bytes()).unwrap();
-        let utf_16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [gzip.finish().unwrap(), utf_16, marked.into_bytes()] {
+        let gzip = |bytes: &[u8]| {
+            let mut gzip = GzEncoder::new(Vec::new(), Compression::fast());
+            gzip.write_all(bytes).unwrap();
+            gzip.finish().unwrap()
+        };
+        let utf_16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [
+            gzip(plain.as_bytes()),
+            gzip(&utf_16),
+            utf_16,
+            marked.into_bytes(),
+        ] {
             assert_eq!(text(bytes).unwrap(), plain);
         }
     }
