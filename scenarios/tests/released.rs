@@ -152,23 +152,6 @@ fn errors_keep_their_old_names() {
 }
 
 #[test]
-fn a_cluster_can_be_imported_from_bytes_and_from_text() {
-    let nodes: Vec<u8> = redrill_cluster::fixtures::NODES_CONF.to_vec();
-    let imported = redrill::import::import(&nodes, true, &[], "x", "nodes.conf").unwrap();
-    assert!(imported.contains("10923-16383"), "{imported}");
-    let text = String::from_utf8_lossy(&nodes);
-    for same in [
-        redrill::import::import(&nodes, false, &[], "x", "nodes.conf"),
-        redrill::import::import(&text, true, &[], "x", "nodes.conf"),
-        redrill::import::import(&*text, true, &[], "x", "nodes.conf"),
-        redrill::import::import(&text.clone().into_owned(), true, &[], "x", "nodes.conf"),
-    ] {
-        assert_eq!(same.as_ref(), Ok(&imported));
-    }
-    redrill::Drill::parse(redrill::STARTER).unwrap();
-}
-
-#[test]
 fn a_test_can_catch_the_panic_of_a_missed_expectation() {
     let missed = FAILOVER.replace("\"failover\"", "\"no-failover\"");
     let drill = redrill::Drill::parse(&missed).unwrap();

@@ -22,4 +22,3 @@ pub use read::kubernetes::Kubernetes;
 #[allow(deprecated, reason = "the old name stays")]
 pub use read::settings::SETTINGS;
 pub use read::settings::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeSettings, settings};
-pub use read::text::Text;

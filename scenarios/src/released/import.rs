@@ -3,7 +3,6 @@
 use crate::drill::node_patterns::ZoneRule;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::error::ImportError;
-use crate::import::read::text::Text;
 
 /// A drill for a real cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -35,7 +34,7 @@ impl RealCluster {
 /// # Errors
 /// [`ImportError`] if the text is invalid or the zones do not match the nodes.
 pub fn import(
-    text: &(impl Text + ?Sized),
+    text: &str,
     is_state_file: bool,
     zones: &[ZoneRule],
     name: &str,
@@ -49,10 +48,7 @@ pub fn import(
 ///
 /// # Errors
 /// As [`import`].
-pub fn problems(
-    text: &(impl Text + ?Sized),
-    is_state_file: bool,
-) -> Result<Vec<String>, ImportError> {
+pub fn problems(text: &str, is_state_file: bool) -> Result<Vec<String>, ImportError> {
     let cluster = RealCluster::new(text, is_state_file, "")?;
     Ok(cluster.drill("cluster", &[])?.problems)
 }

@@ -18,7 +18,6 @@ use crate::import::read::list_doubts::Doubt;
 use crate::import::read::look::Look;
 use crate::import::read::node_line::{is_member, reachable};
 use crate::import::read::source::Source;
-use crate::import::read::text::Text;
 use crate::import::read::{cluster_info, lists, merged};
 
 /// What is known of a real cluster.
@@ -85,7 +84,7 @@ impl RealCluster {
     ///
     /// # Errors
     /// [`ImportError`] if there are no nodes, or a line is damaged.
-    pub fn parse(text: &(impl Text + ?Sized), source: &str) -> Result<Self, ImportError> {
+    pub fn parse(text: &str, source: &str) -> Result<Self, ImportError> {
         Self::new(text, false, source)
     }
 
@@ -98,20 +97,13 @@ impl RealCluster {
     ///
     /// # Errors
     /// [`ImportError`] if a node would not accept the file either.
-    pub fn parse_state_file(
-        text: &(impl Text + ?Sized),
-        source: &str,
-    ) -> Result<Self, ImportError> {
+    pub fn parse_state_file(text: &str, source: &str) -> Result<Self, ImportError> {
         Self::new(text, true, source)
     }
 
-    pub(crate) fn new(
-        text: &(impl Text + ?Sized),
-        is_state_file: bool,
-        source: &str,
-    ) -> Result<Self, ImportError> {
+    pub(crate) fn new(text: &str, is_state_file: bool, source: &str) -> Result<Self, ImportError> {
         let list = lists::nodes(text, is_state_file)?;
-        let unreached = lists::unreached(&text.text());
+        let unreached = lists::unreached(text);
         // Otherwise their slots would seem to have no owner.
         let owned: usize = list
             .nodes
@@ -122,9 +114,9 @@ impl RealCluster {
             return Err(ImportError::Incomplete(unreached));
         }
         Ok(Self {
-            cluster_info: cluster_info::ClusterInfo::in_text(&text.text()),
-            check: CheckWarnings::in_text(&text.text()),
-            zones: lists::zones(&text.text()),
+            cluster_info: cluster_info::ClusterInfo::in_text(text),
+            check: CheckWarnings::in_text(text),
+            zones: lists::zones(text),
             unreached,
             is_of_state_file: is_state_file,
             ..Self::of_list(list, source)

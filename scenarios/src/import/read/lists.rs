@@ -9,7 +9,6 @@ use redrill_node::{NodeId, SavedNode, SavedState};
 use super::error::ImportError;
 use super::line_kinds::Lines;
 use super::list_doubts::Doubt;
-use super::text::Text;
 use super::{
     cluster_check, cluster_nodes, config_file, merged, passwords, pasted, shards, short_ids,
     wrapped,
@@ -57,24 +56,20 @@ pub(crate) fn damage(
 }
 
 /// The nodes in a text. `is_state_file` says that it is a complete `nodes.conf`.
-pub(crate) fn nodes(
-    text: &(impl Text + ?Sized),
-    is_state_file: bool,
-) -> Result<NodeList, ImportError> {
-    let words = text.text();
-    if config_file::is_configuration(&words) {
+pub(crate) fn nodes(text: &str, is_state_file: bool) -> Result<NodeList, ImportError> {
+    if config_file::is_configuration(text) {
         return Err(ImportError::Configuration);
     }
     if is_state_file {
-        let state = SavedState::parse(pasted::without_fences(&words).as_bytes())?
+        let state = SavedState::parse(pasted::without_fences(text).as_bytes())?
             .ok_or(ImportError::Empty)?;
         return Ok(NodeList::new(state.nodes, Vec::new(), true));
     }
     // An error must not repeat a password, and a password can look like a damaged id.
-    let read = printed_list(&words).or_else(|_| printed_list(&passwords::hidden(&words)));
+    let read = printed_list(text).or_else(|_| printed_list(&passwords::hidden(text)));
     read.or_else(|error| {
         // Fields of `INFO`, such as `run_id`, look like damaged nodes.
-        let lines = Lines::of(&words);
+        let lines = Lines::of(text);
         printed_list(&lines.list_with_prose())
             .or_else(|_| printed_list(&lines.list_without_mentions()))
             .or(Err(error))

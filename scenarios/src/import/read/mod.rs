@@ -22,5 +22,4 @@ mod shards;
 mod short_ids;
 pub mod slow_log;
 pub(crate) mod source;
-pub(crate) mod text;
 mod wrapped;
