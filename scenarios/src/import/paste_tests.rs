@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use redrill_node::{NodeFlags, SavedNode};
 use redrill_testing::Dice;
 
-use crate::import::RealCluster;
 use crate::import::facts::former_masters;
 use crate::import::facts::paste::{Material, Part};
 use crate::import::read::list_doubts::Doubt;
 use crate::import::read::lists;
+use crate::import::{ImportError, RealCluster};
 
 #[derive(Clone, Default)]
 struct Node {
@@ -258,14 +258,31 @@ fn a_fence_may_touch_a_list() {
 }
 
 #[test]
-fn a_list_with_a_line_in_bold_as_code_or_in_quotes_is_read_or_refused() {
+fn a_list_with_a_line_as_code_or_in_quotes_is_read_or_refused() {
     for_drawn_clusters(|cluster, dice| {
         let list = cluster.print(dice.pick(&FORMATS), dice);
         let mut lines = Vec::from_iter(list.lines().map(str::to_owned));
         let any = dice.below(lines.len());
-        let (line, mark) = (dice.pick(&[0, any]), dice.pick(&["**", "`", "\""]));
+        let (line, mark) = (dice.pick(&[0, any]), dice.pick(&["`", "\""]));
         lines[line] = format!("{mark}{}{mark}", lines[line]);
         is_right_or_named(&lines.join("\n"), cluster);
+    });
+}
+
+#[test]
+fn a_list_with_a_line_in_bold_is_refused_with_that_line() {
+    for_drawn_clusters(|cluster, dice| {
+        let list = cluster.print(dice.pick(&FORMATS), dice);
+        let mut lines: Vec<_> = list
+            .lines()
+            .filter(|line| !line.is_empty())
+            .map(str::to_owned)
+            .collect();
+        let index = dice.below(lines.len());
+        lines[index] = format!("**{}**", lines[index].trim());
+        let text = format!("**Please help**\n{}", lines.join("\n"));
+        let error = RealCluster::parse(&text, "").err();
+        assert_eq!(error, Some(ImportError::Bold { line: index + 2 }), "{text}");
     });
 }
 
@@ -278,27 +295,25 @@ fn a_list_of_shards_that_lacks_a_port_is_refused() {
 }
 
 #[test]
-fn a_note_that_begins_with_code_or_bold_changes_no_list_of_shards() {
+fn a_note_that_begins_with_code_changes_no_list_of_shards() {
     for_drawn_clusters(|cluster, dice| {
         let reply = cluster.print(Format::Shards, dice);
-        let mark = dice.pick(&["`", "**"]);
         let start = dice.pick(&["slots 5461 10922", "port 7777", "slots", "id"]);
         let before = dice.pick(&["\nonline\n", "\nmaster\n"]);
-        let note = format!("{before}{mark}{start}{mark} time out\n");
+        let note = format!("{before}`{start}` time out\n");
         reads_as(&reply.replacen(before, &note, 1), cluster);
     });
 }
 
 #[test]
-fn a_value_in_bold_or_as_code_may_have_a_note_after_it() {
+fn a_value_as_code_may_have_a_note_after_it() {
     for_drawn_clusters(|cluster, dice| {
         let reply = cluster.print(Format::Shards, dice);
         let mut lines = Vec::from_iter(reply.lines().map(str::to_owned));
         let key = dice.pick(&["slots", "port", "ip", "role", "health"]);
         let value = 1 + lines.iter().position(|line| line == key).unwrap();
-        let mark = dice.pick(&["`", "**"]);
         if !["", "nodes"].contains(&lines[value].as_str()) {
-            lines[value] = format!("{mark}{}{mark} <-- here", lines[value]);
+            lines[value] = format!("`{}` <-- here", lines[value]);
         }
         reads_as(&lines.join("\n"), cluster);
     });

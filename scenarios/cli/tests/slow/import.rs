@@ -148,7 +148,7 @@ fn wrapped_lines_are_joined() {
 }
 
 #[test]
-fn a_table_of_a_spreadsheet_is_read() {
+fn a_table_of_a_spreadsheet_is_read_unless_its_numbers_are_rounded() {
     let expected = nodes(&imported(SIX_NODES, &[]));
     let table = |separator: &str| -> String {
         let cell = |word: &str| match word.contains(separator) {
@@ -174,7 +174,15 @@ fn a_table_of_a_spreadsheet_is_read() {
             &format!("{separator}0{separator}1{separator}"),
             &format!("{separator}0{separator}1.7E+12{separator}"),
         );
-        assert_eq!(nodes(&imported(&rounded, &[])), expected, "{rounded}");
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("nodes.csv"), rounded).unwrap();
+        let done = redrill(folder.path(), &["import", "nodes.csv"]);
+        assert_eq!(done.code, 3);
+        assert!(
+            done.err.contains("nodes.csv:1:") && done.err.contains("`1.7E+12`"),
+            "{}",
+            done.err
+        );
     }
 }
 

@@ -44,6 +44,11 @@ impl LeftOut {
             .next(NextStep::new(
                 "Give redrill that line whole, and without line breaks",
             )),
+            Self::Bold(file, line) => warning(
+                codes::UNREAD_INPUT,
+                format!("The replies and settings in {file} are not used: line {line} has text in bold"),
+            )
+            .next(NextStep::new("Remove the `**` from all lines that a server has printed")),
             Self::Deployment(name, file) => warning(
                 codes::UNREAD_INPUT,
                 format!("{name} is not used: it is {}", file.what()),

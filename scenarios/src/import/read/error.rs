@@ -23,6 +23,9 @@ pub enum ImportError {
     /// The text contains no nodes.
     #[error("this text does not list the nodes of a cluster")]
     NoList,
+    /// A line of the list, or of another reply, has the marks of Markdown.
+    #[error("line {line} has text in bold")]
+    Bold { line: usize },
     /// The text is a `redis.conf`.
     #[error("this is the configuration of a server, not a list of nodes")]
     Configuration,
@@ -86,7 +89,7 @@ impl ImportError {
         }
         let names_file = matches!(
             self,
-            Self::Configuration | Self::NoSettings | Self::BadSetting { .. }
+            Self::Bold { .. } | Self::Configuration | Self::NoSettings | Self::BadSetting { .. }
         );
         let message = match names_file {
             true => format!("{shown}: {self}"),
@@ -109,6 +112,7 @@ impl ImportError {
             Self::Configuration => {
                 "import a list of nodes, and give this file to --config: redrill import nodes.txt --config redis.conf"
             }
+            Self::Bold { .. } => "remove the `**` from all lines that a server has printed",
             Self::NoSettings => "use a redis.conf, or the output of CONFIG GET \"*\" or INFO",
             Self::BadSetting { .. } => "a server does not start with this line: correct it",
             Self::ServerError(_) => {

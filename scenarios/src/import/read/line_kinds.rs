@@ -26,8 +26,7 @@ pub(crate) struct Lines(Vec<(Kind, String)>);
 
 impl Lines {
     pub(crate) fn of(text: &str) -> Self {
-        let plain = pasted::without_bold(&pasted::without_fences(text));
-        let plain = slow_log::without_commands(&plain);
+        let plain = slow_log::without_commands(&pasted::without_fences(text));
         let context = Context::of(&plain);
         let lines = plain.lines().map(|line| {
             let bare = bare(line);
@@ -75,6 +74,32 @@ impl Lines {
     pub(crate) fn has(&self, wanted: Kind) -> bool {
         self.0.iter().any(|(kind, _)| *kind == wanted)
     }
+}
+
+/// The number of the first line that a reader would miss or misread, because it has bold text. Prose may be bold.
+pub(crate) fn bold_line(text: &str) -> Option<usize> {
+    const OF_CHECK: [&str; 4] = ["M: ", "S: ", "slots:", "replicates "];
+    if !text.contains("**") {
+        return None;
+    }
+    let text = slow_log::without_commands(&pasted::without_fences(text));
+    let context = Context::of(&text);
+    let shards = shards::lines_of_reply(&text);
+    let is_data = |index: usize, line: &str| {
+        let plain = line.replace("**", "");
+        match kind(bare(&plain), &context) {
+            Kind::Node | Kind::Field | Kind::Look => true,
+            // A password can begin with asterisks.
+            Kind::Directive => !is_directive(bare(line)),
+            Kind::Other => {
+                shards.contains(&index)
+                    || OF_CHECK.iter().any(|start| bare(&plain).starts_with(start))
+            }
+        }
+    };
+    let mut lines = text.lines().enumerate();
+    let (index, _) = lines.find(|(index, line)| pasted::has_bold(line) && is_data(*index, line))?;
+    Some(index + 1)
 }
 
 /// A line that says what it is may be marked as code.

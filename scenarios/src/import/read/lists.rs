@@ -7,7 +7,7 @@ use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{NodeId, SavedNode, SavedState};
 
 use super::error::ImportError;
-use super::line_kinds::Lines;
+use super::line_kinds::{Lines, bold_line};
 use super::list_doubts::Doubt;
 use super::{
     cluster_check, cluster_nodes, config_file, merged, passwords, pasted, shards, short_ids,
@@ -59,6 +59,9 @@ pub(crate) fn damage(
 pub(crate) fn nodes(text: &str, is_state_file: bool) -> Result<NodeList, ImportError> {
     if config_file::is_configuration(text) {
         return Err(ImportError::Configuration);
+    }
+    if let Some(line) = bold_line(text) {
+        return Err(ImportError::Bold { line });
     }
     if is_state_file {
         let state = SavedState::parse(pasted::without_fences(text).as_bytes())?

@@ -11,8 +11,6 @@ const ID_LENGTH: usize = 40;
 /// A line with so many hexadecimal digits in a row probably contains a damaged id.
 const DAMAGED_ID_LENGTH: usize = 20;
 
-const BOLD: &str = "**";
-
 /// Replaces everything but the lines of nodes by spaces: prompts, commands, colours, quotes, line
 /// numbers, and other output. The result has the length of `text`.
 pub(crate) fn only_nodes(text: &str) -> String {
@@ -46,7 +44,7 @@ pub(crate) fn is_link_state(word: &str) -> bool {
     matches!(word, "connected" | "disconnected")
 }
 
-/// Replaces the separators and quotes of a row of a spreadsheet by spaces, and numbers that it has rounded by 0.
+/// Replaces the separators and quotes of a row of a spreadsheet by spaces.
 fn without_cells(line: &str) -> String {
     let Some(start) = id_start(line) else {
         return line.to_owned();
@@ -66,16 +64,7 @@ fn without_cells(line: &str) -> String {
             letter
         }
     });
-    let cells: String = cells.collect();
-    let rounded = cells.split_whitespace().filter(|word| {
-        word.contains("E+") && word.starts_with(|letter: char| letter.is_ascii_digit())
-    });
-    let mut plain = cells.clone();
-    for word in rounded {
-        let start = word.as_ptr() as usize - cells.as_ptr() as usize;
-        plain.replace_range(start..start + word.len(), &format!("{:<1$}", 0, word.len()));
-    }
-    plain
+    cells.collect()
 }
 
 /// Replaces colour codes and unusual spaces by simple spaces.
@@ -99,27 +88,14 @@ pub(crate) fn without_fences(text: &str) -> String {
     plain(text).replace("```", "   ")
 }
 
-/// People put what matters in bold. Unlike [`plain`], this moves the text after it.
-pub(crate) fn without_bold(mut text: &str) -> String {
-    let mut result = String::with_capacity(text.len());
-    while let Some([before, bold, after]) = split_at_bold(text) {
-        result.extend([before, bold]);
-        text = after;
-    }
-    result + text
-}
-
-/// Bold encloses words. Other asterisks mask a part of an address, or belong to a password.
-fn split_at_bold(text: &str) -> Option<[&str; 3]> {
-    let is_of_word = |letter: char| letter.is_alphanumeric() || matches!(letter, '.' | '*');
-    let before = |mark: usize| &text[..mark];
-    let after = |mark: usize| &text[mark + BOLD.len()..];
-    let mut marks = text.match_indices(BOLD).map(|(mark, _)| mark);
-    let start = marks.find(|&mark| {
-        !before(mark).ends_with(is_of_word) && !after(mark).starts_with(['.', '*', '\n'])
-    })?;
-    let end = marks.find(|&mark| !after(mark).starts_with(char::is_alphanumeric))?;
-    Some([before(start), &text[start + BOLD.len()..end], after(end)])
+/// Whether a word is in the bold of Markdown. Other asterisks mask a part of an address, or belong to a password.
+pub(crate) fn has_bold(line: &str) -> bool {
+    line.match_indices("**").any(|(start, mark)| {
+        let is_in_word = |letter: char| letter.is_alphanumeric() || matches!(letter, '.' | '*');
+        !line[..start].ends_with(is_in_word)
+            && line[start + mark.len()..]
+                .starts_with(|letter| !matches!(letter, '.' | '*' | ' ' | ':'))
+    })
 }
 
 /// Mails and chats quote lines.
@@ -276,13 +252,12 @@ mod tests {
 
     #[test]
     fn only_asterisks_around_words_are_bold() {
-        for (marked, plain) in [
-            ("role:**slave**, **a b**.", "role:slave, a b."),
-            ("10.0.0.1:**7001**@17001", "10.0.0.1:7001@17001"),
-            ("**one\ntwo**", "one\ntwo"),
-            ("-a **** -p **7001**", "-a **** -p 7001"),
+        for line in [
+            "role:**slave**",
+            "10.0.0.1:**7001**@17001",
+            "-a **** -p **7001**",
         ] {
-            assert_eq!(without_bold(marked), plain);
+            assert!(has_bold(line), "{line}");
         }
         for word in [
             "10.1**.2**.1",
@@ -292,8 +267,7 @@ mod tests {
             "73**",
             "hun**ter",
         ] {
-            let twice = format!("{word}\n{word}\n");
-            assert_eq!(without_bold(&twice), twice);
+            assert!(!has_bold(word), "{word}");
         }
     }
 

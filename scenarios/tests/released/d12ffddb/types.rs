@@ -61,6 +61,7 @@ fn import_import_error(value: &import::ImportError) {
         ImportError::Unreadable(_) => {}
         ImportError::Empty => {}
         ImportError::NoList => {}
+        ImportError::Bold { .. } => {}
         ImportError::Configuration => {}
         ImportError::ServerError(_) => {}
         ImportError::NoNodes => {}

@@ -17,7 +17,7 @@ use crate::import::facts::copies::seen::is_of_unknown_node;
 use crate::import::read::cluster_check_warnings::CheckWarnings;
 use crate::import::read::cluster_info::ClusterInfo;
 use crate::import::read::error::ImportError;
-use crate::import::read::line_kinds::{Kind, Lines};
+use crate::import::read::line_kinds::{Kind, Lines, bold_line};
 use crate::import::read::list_doubts::Doubt;
 use crate::import::read::look::Look;
 use crate::import::read::settings::NodeSettings;
@@ -39,6 +39,8 @@ struct File {
     /// The kinds of other replies that it has.
     replies: Vec<Part>,
     deployment: Option<DeploymentFile>,
+    /// See [`bold_line`]. Nothing of such a file is used.
+    bold_line: Option<usize>,
 }
 
 /// The part of a file that the reader of lists accepts.
@@ -98,6 +100,8 @@ impl List {
 
 impl File {
     fn new(name: &str, text: &str) -> Self {
+        let bold_line = bold_line(text);
+        let text = if bold_line.is_some() { "" } else { text };
         let mut lines = Lines::of(text);
         let deployment = if lines.has(Kind::Node) {
             None
@@ -121,6 +125,7 @@ impl File {
                 replies(&lines)
             },
             deployment,
+            bold_line,
             lines,
         }
     }
@@ -161,6 +166,9 @@ impl File {
         let has_reply = self.list.as_ref().is_some_and(|list| !list.is_state_file);
         if self.used(true, has_reply) != self.used(has_state, has_reply) {
             return Some(LeftOut::Outdated(self.name.clone()));
+        }
+        if let Some(line) = self.bold_line {
+            return Some(LeftOut::Bold(self.name.clone(), line));
         }
         if let Some(file) = self.deployment {
             return Some(LeftOut::Deployment(self.name.clone(), file));
@@ -381,6 +389,8 @@ pub enum LeftOut {
     Outdated(String),
     DamagedList(String),
     DamagedLook(String),
+    /// With the number of the first such line.
+    Bold(String, usize),
     Deployment(String, DeploymentFile),
     /// It is about a node that the list does not have.
     ForeignLook(String, NodeId),

@@ -28,6 +28,7 @@ fn prose() -> impl Strategy<Value = String> {
         "Our cluster is down: see below".to_owned(),
         "appendonly is what we use".to_owned(),
         "save us, please".to_owned(),
+        "**Urgent:** the cluster is **down**".to_owned(),
         "masterauth is not set".to_owned(),
         "Yesterday it said cluster_state:ok".to_owned(),
         "10.0.0.2:6379> cluster nodes".to_owned(),
@@ -55,10 +56,10 @@ proptest! {
     fn the_order_of_a_paste_and_its_prose_change_nothing(
         parts in Just(parts()).prop_shuffle(),
         between in proptest::collection::vec(prose(), 4),
-        (start, line_end) in proptest::sample::select(vec![("", "\n"), ("", "\r\n"), ("", "\n> "), ("", "\n\n"), ("**", "**\n**")]),
+        line_end in proptest::sample::select(vec!["\n", "\r\n", "\n> ", "\n\n"]),
     ) {
         let text: String = parts.iter().zip(between).map(|(part, prose)| format!("{part}{prose}\n")).collect();
-        let Sorted { cluster, used, left_out, .. } = sorted(&(start.to_owned() + &text.replace('\n', line_end)));
+        let Sorted { cluster, used, left_out, .. } = sorted(&text.replace('\n', line_end));
         prop_assert_eq!(&used[0].1, &[Part::List, Part::ClusterInfo, Part::Info, Part::Settings]);
         prop_assert!(left_out.is_empty() && cluster.doubts.is_empty());
         prop_assert_eq!(cluster.nodes.len(), 6);
@@ -210,7 +211,21 @@ fn a_password_keeps_its_asterisks() {
         cluster.running("requirepass").value().map(str::to_owned)
     };
     assert_ne!(read("hun**ter"), read("hunter"));
-    assert_eq!(read("**hunter**"), read("hunter"));
+    assert_ne!(read("**hunter**"), read("hunter"));
+}
+
+#[test]
+fn a_paste_with_a_reply_or_a_setting_in_bold_is_refused_with_its_line() {
+    for bold in [
+        "**cluster_state:fail**",
+        "role:**slave**",
+        "appendonly **yes**",
+        "**appendonly yes**",
+    ] {
+        let Sorted { used, left_out, .. } = sorted(&format!("{}{bold}\n", list(&[])));
+        assert!(used.is_empty(), "{bold}");
+        assert!(matches!(left_out[..], [LeftOut::Bold(_, 7)]), "{bold}");
+    }
 }
 
 #[test]

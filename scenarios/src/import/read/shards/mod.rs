@@ -6,6 +6,7 @@
 mod words;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use redrill_node::nodes_conf::NodesConfError;
@@ -59,6 +60,16 @@ pub(crate) fn parse(text: &str) -> Result<Option<Vec<SavedNode>>, NodesConfError
 /// The `availability-zone` of the nodes that have one.
 pub(crate) fn zones(text: &str) -> BTreeMap<NodeId, String> {
     read(text).zones
+}
+
+/// The indexes of the lines from the first key to the last value. Empty if the text has no reply.
+pub(crate) fn lines_of_reply(text: &str) -> Range<usize> {
+    let line_of = |offset: usize| text[..offset].matches('\n').count();
+    match (text.find("slots"), text.rfind("replication-offset")) {
+        // The offset, `health` and its value follow.
+        (Some(first), Some(last)) => line_of(first)..line_of(last) + 4,
+        _ => 0..0,
+    }
 }
 
 /// `redis-cli -3 --raw` prints each key and its value in one line.

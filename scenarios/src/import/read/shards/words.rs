@@ -60,7 +60,7 @@ fn csv_line(text: &str) -> Option<String> {
 
 fn printed_words(text: &str) -> Vec<String> {
     let plain = pasted::without_fences(text);
-    let plain = String::from_iter(plain.split_inclusive('\n').map(without_emphasis));
+    let plain = String::from_iter(plain.split_inclusive('\n').map(without_backticks));
     let csv = csv_line(&plain);
     let mut words = Vec::new();
     // A line break can stand between a mark and its item.
@@ -76,16 +76,15 @@ fn printed_words(text: &str) -> Vec<String> {
     words.into_iter().map(str::to_owned).collect()
 }
 
-/// A key in bold or as code, with plain words after it, begins a note. It keeps its marks, which tell it from a key of the reply.
-fn without_emphasis(line: &str) -> String {
-    const MARKS: [char; 2] = ['*', '`'];
+/// A key as code, with plain words after it, begins a note. It keeps its marks, which tell it from a key of the reply.
+fn without_backticks(line: &str) -> String {
     let text = pasted::unquoted(line).trim_end();
-    let first = text.trim_start_matches(MARKS).split([' ', '*', '`']).next();
-    let is_note = text.starts_with(MARKS) && first.is_some_and(is_key) && !text.ends_with(MARKS);
+    let first = text.trim_start_matches('`').split([' ', '`']).next();
+    let is_note = text.starts_with('`') && first.is_some_and(is_key) && !text.ends_with('`');
     if is_note {
         line.to_owned()
     } else {
-        pasted::without_bold(line).replace('`', "")
+        line.replace('`', "")
     }
 }
 
