@@ -97,15 +97,10 @@ fn recent(copy: &ShardCopy) -> String {
 }
 
 fn utc(unix_s: u64) -> String {
-    let Ok(at) = time::OffsetDateTime::from_unix_timestamp(unix_s.cast_signed()) else {
-        return "unknown".to_owned();
-    };
-    let (hour, minute, second) = at.to_hms();
-    let month = u8::from(at.month());
-    format!(
-        "{month:02}-{:02} {hour:02}:{minute:02}:{second:02}",
-        at.day()
-    )
+    match jiff::Timestamp::from_second(unix_s.cast_signed()) {
+        Ok(at) => at.strftime("%m-%d %T").to_string(),
+        Err(_) => "unknown".to_owned(),
+    }
 }
 
 /// For each shard of which no node has a key.

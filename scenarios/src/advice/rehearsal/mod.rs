@@ -225,16 +225,8 @@ pub fn is_about_cluster(change: &str) -> bool {
 /// Such as `2026-12-26, 18:30 UTC`.
 #[must_use]
 pub fn date_text(unix_s: u64) -> String {
-    let at = time::OffsetDateTime::from_unix_timestamp(unix_s.cast_signed())
-        .unwrap_or(time::OffsetDateTime::UNIX_EPOCH);
-    format!(
-        "{}-{:02}-{:02}, {:02}:{:02} UTC",
-        at.year(),
-        u8::from(at.month()),
-        at.day(),
-        at.hour(),
-        at.minute()
-    )
+    let at = jiff::Timestamp::from_second(unix_s.cast_signed()).unwrap_or_default();
+    at.strftime("%F, %R UTC").to_string()
 }
 
 /// A selector or a placeholder would take such a name for something else.

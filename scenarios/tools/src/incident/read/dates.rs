@@ -1,6 +1,10 @@
 //! Dates in log lines. Servers log local time without a zone, so a time is a number of ms that counts as if it were UTC.
 
-use time::{Date, Month, OffsetDateTime};
+use jiff::SignedDuration;
+use jiff::civil::{Date, DateTime, datetime};
+use jiff::fmt::strtime::BrokenDownTime;
+
+const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
 
 pub(crate) const DAY_MS: i64 = 86_400_000;
 
@@ -15,18 +19,40 @@ pub(crate) const fn nearest_zones_ms(by_ms: i64) -> i64 {
 /// Reads the date at the start of a text, in any form in which servers and log collectors write it: `24 Dec 2026
 /// 05:00:36.374`, `2026-12-24T05:00:36.374Z`, or ms since 1970. Returns the rest too.
 pub(crate) fn parse(text: &[u8]) -> Option<(i64, &[u8])> {
-    let (number, rest) = digits(text)?;
-    match (rest, number) {
-        ([b' ', rest @ ..], 1..=31) => {
-            let month = month(rest.get(..3)?)?;
-            let (year, rest) = digits(rest.get(4..)?)?;
-            let (clock_ms, rest) = clock(rest.strip_prefix(b" ")?)?;
-            Some((day_ms(year, month, number)? + clock_ms, rest))
+    // Readers try each word of a line, and an error of jiff allocates. So the first number selects the format.
+    let digits = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
+    let (number, after_number) = text.split_at(digits);
+    let (date, rest) = match (digits, after_number) {
+        (1 | 2, [b' ', b'A'..=b'Z', ..]) => read("%d %b %Y %T", text)?,
+        (4, [b'-', ..]) => without_zone(read("%FT%T", text).or_else(|| read("%F %T", text))?),
+        (4, [b'/', ..]) => without_zone(read("%Y/%m/%d %T", text)?),
+        (13 | 14, _) => return Some((str::from_utf8(number).ok()?.parse().ok()?, after_number)),
+        _ => return None,
+    };
+    let at = date.to_datetime().ok().filter(|at| *at >= EPOCH)?;
+    Some((ms_of(at), rest))
+}
+
+/// Reads a `strptime` format that ends with seconds, and their fraction. Returns the rest too.
+fn read<'a>(format: &str, text: &'a [u8]) -> Option<(BrokenDownTime, &'a [u8])> {
+    let (mut date, length) = BrokenDownTime::parse_prefix(format, text).ok()?;
+    let mut rest = &text[length..];
+    if let [b'.' | b',', fraction @ ..] = rest {
+        rest = fraction;
+        if let Ok((time, length)) = BrokenDownTime::parse_prefix("%f", fraction) {
+            date.set_subsec_nanosecond(time.subsec_nanosecond()).ok()?;
+            rest = &fraction[length..];
         }
-        ([separator @ (b'-' | b'/'), ..], 1970..=9999) => iso(text, *separator),
-        (_, 1_000_000_000_000..=99_999_999_999_999) => Some((number, rest)),
-        _ => None,
     }
+    Some((date, rest))
+}
+
+/// The zone of a collector is ignored, as servers do not log theirs.
+fn without_zone((date, rest): (BrokenDownTime, &[u8])) -> (BrokenDownTime, &[u8]) {
+    let zone = rest
+        .iter()
+        .take_while(|byte| b"Z+-:0123456789".contains(byte));
+    (date, &rest[zone.count()..])
 }
 
 /// The zone of the date that [`parse`] has read before `rest`, such as `+01:00`. Empty if it has none.
@@ -40,44 +66,22 @@ pub(super) fn zone<'a>(text: &'a [u8], rest: &[u8]) -> &'a [u8] {
     &end[start.unwrap_or(end.len())..]
 }
 
-/// `2026-12-24T05:00:36.374Z` or `2026/12/24 05:00:36`. The time zone is ignored, as servers do not log theirs.
-fn iso(text: &[u8], separator: u8) -> Option<(i64, &[u8])> {
-    let (year, rest) = digits(text)?;
-    let (month, rest) = digits(rest.strip_prefix(&[separator])?)?;
-    let (day, rest) = digits(rest.strip_prefix(&[separator])?)?;
-    let month = Month::try_from(u8::try_from(month).ok()?).ok()?;
-    let rest = rest
-        .strip_prefix(b"T")
-        .or_else(|| rest.strip_prefix(b" "))?;
-    let (clock_ms, rest) = clock(rest)?;
-    let zone = rest
-        .iter()
-        .take_while(|byte| b"Z+-:0123456789".contains(byte));
-    Some((day_ms(year, month, day)? + clock_ms, &rest[zone.count()..]))
-}
-
 /// `Dec 24 05:00:36` of syslog and journald, `I1224 05:00:36.374` of klog, or `24 Dec 05:00:36.374` of Redis 3 and 4. To put
 /// lines in order, they get the last year in which the time is not after `latest_ms`.
 pub(crate) fn without_year(text: &[u8], latest_ms: i64) -> Option<(i64, &[u8])> {
-    let (month, day, rest) = match digits(text) {
-        Some((day, rest)) => (month(rest.get(1..4)?)?, day, rest.get(4..)?),
-        None if text.get(..5).is_some_and(is_of_klog) => {
-            let (number, rest) = digits(&text[1..])?;
-            let month = Month::try_from(u8::try_from(number / 100).ok()?).ok()?;
-            (month, number % 100, rest)
+    let (mut date, rest) = match text {
+        [b'0'..=b'9', b' ', b'A'..=b'Z', ..] | [b'0'..=b'9', _, b' ', b'A'..=b'Z', ..] => {
+            read("%d %b %T", text)?
         }
-        None => {
-            let month = month(text.get(..3)?)?;
-            let (day, rest) = digits(text.get(3..)?.trim_ascii_start())?;
-            (month, day, rest)
-        }
+        [b'A'..=b'Z', _, _, b' ', ..] => read("%b %d %T", text)?,
+        _ if text.get(..5).is_some_and(is_of_klog) => read("%m%d %T", &text[1..])?,
+        _ => return None,
     };
-    let (clock_ms, rest) = clock(rest.strip_prefix(b" ")?)?;
-    let latest = i64::from(date_of(latest_ms).year());
+    let latest = year(latest_ms);
     // The clocks of two machines can differ a little. On 29 February, the year before may not have that day.
-    let mut years = (latest - 4..=latest + 1).rev();
-    let at_ms = years.find_map(|year| {
-        let at_ms = day_ms(year, month, day)? + clock_ms;
+    let at_ms = (latest - 4..=latest + 1).rev().find_map(|year| {
+        date.set_year(Some(year)).ok()?;
+        let at_ms = ms_of(date.to_datetime().ok()?);
         (at_ms <= latest_ms + DAY_MS).then_some(at_ms)
     })?;
     Some((at_ms, rest))
@@ -97,122 +101,65 @@ pub(super) fn is_of_klog(word: &[u8]) -> bool {
     )
 }
 
-/// `05:00:36.374` or `05:00:36`.
-fn clock(text: &[u8]) -> Option<(i64, &[u8])> {
-    let (hour, rest) = digits(text)?;
-    let (minute, rest) = digits(rest.strip_prefix(b":")?)?;
-    let (second, rest) = digits(rest.strip_prefix(b":")?)?;
-    if hour > 23 || minute > 59 || second > 60 {
-        return None;
-    }
-    let whole_ms = ((hour * 60 + minute) * 60 + second) * 1000;
-    let Some(fraction) = rest.strip_prefix(b".").or_else(|| rest.strip_prefix(b",")) else {
-        return Some((whole_ms, rest));
-    };
-    let length = fraction
-        .iter()
-        .take_while(|byte| byte.is_ascii_digit())
-        .count();
-    let digit = |index: usize| {
-        fraction[..length]
-            .get(index)
-            .map_or(0, |it| i64::from(it - b'0'))
-    };
-    let ms = digit(0) * 100 + digit(1) * 10 + digit(2);
-    Some((whole_ms + ms, &fraction[length..]))
-}
-
 /// Reads what a person writes after `--at`: a time as in the logs, or only `05:00` or `05:00:36` on the day of `near_ms`.
 pub(crate) fn given(text: &str, near_ms: i64) -> Option<i64> {
     let text = text.trim();
-    let whole = |found: (i64, &[u8])| found.1.is_empty().then_some(found.0);
-    let with_seconds = [text.to_owned(), format!("{text}:00")];
-    let mut texts = with_seconds.iter().map(String::as_bytes);
-    texts.find_map(|text| {
-        let clock_ms = clock(text).and_then(whole);
-        let day_ms = near_ms.div_euclid(DAY_MS) * DAY_MS;
-        (clock_ms.map(|clock_ms| day_ms + clock_ms))
-            .or_else(|| parse(text).and_then(whole))
-            .or_else(|| without_year(text, near_ms + 180 * DAY_MS).and_then(whole))
-    })
+    let on_that_day = |text| {
+        let (clock, rest) = read("%T", text)?;
+        Some((
+            ms_of(civil(near_ms).date().to_datetime(clock.to_time().ok()?)),
+            rest,
+        ))
+    };
+    let with_seconds = format!("{text}:00");
+    [text.as_bytes(), with_seconds.as_bytes()]
+        .into_iter()
+        .find_map(|text| {
+            let (at_ms, rest) = on_that_day(text)
+                .or_else(|| parse(text))
+                .or_else(|| without_year(text, near_ms + 180 * DAY_MS))?;
+            rest.is_empty().then_some(at_ms)
+        })
 }
 
 /// `24 Dec 2026`
 pub(crate) fn day(at_ms: i64) -> String {
-    format!("{} {}", day_without_year(at_ms), date_of(at_ms).year())
+    civil(at_ms).strftime("%-d %b %Y").to_string()
 }
 
 /// `24 Dec`
 pub(crate) fn day_without_year(at_ms: i64) -> String {
-    let date = date_of(at_ms);
-    format!("{} {}", date.day(), &date.month().to_string()[..3])
+    civil(at_ms).strftime("%-d %b").to_string()
 }
 
 /// `05:00:36.374`
 pub(crate) fn time_of_day(at_ms: i64) -> String {
-    let ms = at_ms.rem_euclid(DAY_MS);
-    let (hour, minute) = (ms / 3_600_000, ms / 60_000 % 60);
-    format!(
-        "{hour:02}:{minute:02}:{:02}.{:03}",
-        ms / 1000 % 60,
-        ms % 1000
-    )
+    civil(at_ms).strftime("%T%.3f").to_string()
 }
 
 /// `2026-12-24T05-00-36`, for names of files.
 pub(crate) fn file_name(at_ms: i64) -> String {
-    let date = date_of(at_ms);
-    let (month, clock) = (u8::from(date.month()), time_of_day(at_ms).replace(':', "-"));
-    format!(
-        "{}-{month:02}-{:02}T{}",
-        date.year(),
-        date.day(),
-        &clock[..8]
-    )
+    civil(at_ms).strftime("%FT%H-%M-%S").to_string()
 }
 
 pub(crate) fn is_same_day(one_ms: i64, other_ms: i64) -> bool {
     one_ms.div_euclid(DAY_MS) == other_ms.div_euclid(DAY_MS)
 }
 
-pub(super) fn year(at_ms: i64) -> i32 {
-    date_of(at_ms).year()
+pub(super) fn year(at_ms: i64) -> i16 {
+    civil(at_ms).year()
 }
 
 pub(super) fn midnight_ms(date: Date) -> i64 {
-    date.midnight().assume_utc().unix_timestamp() * 1000
+    ms_of(date.into())
 }
 
-fn date_of(at_ms: i64) -> Date {
-    let at = OffsetDateTime::from_unix_timestamp(at_ms.div_euclid(1000));
-    at.unwrap_or(OffsetDateTime::UNIX_EPOCH).date()
+fn civil(at_ms: i64) -> DateTime {
+    EPOCH.saturating_add(SignedDuration::from_millis(at_ms))
 }
 
-fn day_ms(year: i64, month: Month, day: i64) -> Option<i64> {
-    let day = u8::try_from(day).ok()?;
-    let date = Date::from_calendar_date(i32::try_from(year).ok()?, month, day).ok()?;
-    Some(midnight_ms(date))
-}
-
-fn month(name: &[u8]) -> Option<Month> {
-    const NAMES: [&[u8]; 12] = [
-        b"Jan", b"Feb", b"Mar", b"Apr", b"May", b"Jun", b"Jul", b"Aug", b"Sep", b"Oct", b"Nov",
-        b"Dec",
-    ];
-    let index = NAMES.iter().position(|it| *it == name)?;
-    Month::try_from(index as u8 + 1).ok()
-}
-
-/// The number at the start of a text, of at most 14 digits.
-fn digits(text: &[u8]) -> Option<(i64, &[u8])> {
-    let length = text.iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let (digits, rest) = text.split_at(length);
-    (1..=14).contains(&length).then(|| {
-        let number = digits
-            .iter()
-            .fold(0, |sum, digit| sum * 10 + i64::from(digit - b'0'));
-        (number, rest)
-    })
+fn ms_of(at: DateTime) -> i64 {
+    at.duration_since(EPOCH).as_millis() as i64
 }
 
 #[cfg(test)]
@@ -227,6 +174,7 @@ mod tests {
             "2026-12-24T05:00:36.374Z",
             "2026-12-24T05:00:36.374123+01:00",
             "2026-12-24 05:00:36,374",
+            "2026/12/24 05:00:36.374",
             "1798088436374",
         ] {
             assert_eq!(
@@ -247,6 +195,7 @@ mod tests {
             ("Dec 31 23:59:59", "2026"),
             ("31 Dec 23:59:59.500", "2026"),
             ("Jan  1 09:00:00", "2027"),
+            ("I1231 23:59:59.294825", "2026"),
             ("Feb 29 01:00:00", "2024"),
         ] {
             let (at_ms, _) = without_year(text.as_bytes(), new_year_ms).unwrap();
@@ -277,6 +226,8 @@ mod tests {
             "32 Dec 2026 05:00:00",
             "24 Foo 2026 05:00:00",
             "24 Dec 2026 25:00:00",
+            "24 Dec 26 05:00:00",
+            "2026-02-30T05:00:00",
             "99999999999999999999",
         ] {
             assert_eq!(parse(text.as_bytes()), None, "{text}");

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use time::{Date, Month, Weekday};
+use jiff::civil::{Date, Weekday};
 
 use super::line_prefixes::Precision;
 use super::{Line, Stream, dates};
@@ -19,44 +19,44 @@ const CORRECTION_MS: i64 = 60_000;
 /// The day on which some zones change their clocks: the first such weekday from a date on.
 struct Rule {
     weekday: Weekday,
-    from_day: u8,
-    month: Month,
+    from_day: i8,
+    month: i8,
     /// The hours that one of these zones skips or repeats.
     hours: &'static [i64],
 }
 
 const SPRING: [Rule; 7] = [
     // North America
-    Rule::new(Weekday::Sunday, 8, Month::March, &[0, 2]),
+    Rule::new(Weekday::Sunday, 8, 3, &[0, 2]),
     // Israel
-    Rule::new(Weekday::Friday, 23, Month::March, &[2]),
+    Rule::new(Weekday::Friday, 23, 3, &[2]),
     // Europe
-    Rule::new(Weekday::Sunday, 25, Month::March, &[0, 1, 2, 3]),
+    Rule::new(Weekday::Sunday, 25, 3, &[0, 1, 2, 3]),
     // Egypt
-    Rule::new(Weekday::Friday, 24, Month::April, &[0]),
+    Rule::new(Weekday::Friday, 24, 4, &[0]),
     // Chile
-    Rule::new(Weekday::Sunday, 2, Month::September, &[0]),
+    Rule::new(Weekday::Sunday, 2, 9, &[0]),
     // New Zealand
-    Rule::new(Weekday::Sunday, 24, Month::September, &[2]),
+    Rule::new(Weekday::Sunday, 24, 9, &[2]),
     // Australia
-    Rule::new(Weekday::Sunday, 1, Month::October, &[2]),
+    Rule::new(Weekday::Sunday, 1, 10, &[2]),
 ];
 
 const AUTUMN: [Rule; 5] = [
     // Chile
-    Rule::new(Weekday::Saturday, 1, Month::April, &[23]),
+    Rule::new(Weekday::Saturday, 1, 4, &[23]),
     // Australia and New Zealand
-    Rule::new(Weekday::Sunday, 1, Month::April, &[2]),
+    Rule::new(Weekday::Sunday, 1, 4, &[2]),
     // Egypt
-    Rule::new(Weekday::Thursday, 25, Month::October, &[23]),
+    Rule::new(Weekday::Thursday, 25, 10, &[23]),
     // Europe and Israel
-    Rule::new(Weekday::Sunday, 25, Month::October, &[0, 1, 2, 3]),
+    Rule::new(Weekday::Sunday, 25, 10, &[0, 1, 2, 3]),
     // North America
-    Rule::new(Weekday::Sunday, 1, Month::November, &[0, 1]),
+    Rule::new(Weekday::Sunday, 1, 11, &[0, 1]),
 ];
 
 impl Rule {
-    const fn new(weekday: Weekday, from_day: u8, month: Month, hours: &'static [i64]) -> Self {
+    const fn new(weekday: Weekday, from_day: i8, month: i8, hours: &'static [i64]) -> Self {
         Self {
             weekday,
             from_day,
@@ -66,9 +66,9 @@ impl Rule {
     }
 
     /// The starts of its hours in a year.
-    fn hours_ms(&self, year: i32) -> impl Iterator<Item = i64> {
+    fn hours_ms(&self, year: i16) -> impl Iterator<Item = i64> {
         let week = (self.from_day..self.from_day + 7)
-            .filter_map(move |day| Date::from_calendar_date(year, self.month, day).ok());
+            .filter_map(move |day| Date::new(year, self.month, day).ok());
         week.filter(|date| date.weekday() == self.weekday)
             .map(dates::midnight_ms)
             .flat_map(|day_ms| self.hours.iter().map(move |hour| day_ms + hour * HOUR_MS))
@@ -104,7 +104,7 @@ impl ClockChanges {
     /// Gives all lines the time of a clock that never changes. The lines of each file are in the order in which they were
     /// written. `hours_ms` has the start of each hour with a line, also with one that the streams have not kept.
     pub(super) fn remove(streams: &mut [Stream], hours_ms: &BTreeSet<i64>) -> Self {
-        let years: BTreeSet<i32> = hours_ms.iter().map(|ms| dates::year(*ms)).collect();
+        let years: BTreeSet<i16> = hours_ms.iter().map(|ms| dates::year(*ms)).collect();
         let mut changes = Vec::new();
         for year in years {
             // The servers have one zone, and that skips one hour a year.
