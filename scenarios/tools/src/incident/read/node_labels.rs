@@ -134,7 +134,8 @@ impl Label {
         let mut words = prefix
             .split([' ', '\t', '|', '"'])
             .take_while(|word| !is_end(word));
-        let word = words.find(|word| is_name(word)).unwrap_or_default();
+        let word = words.find(|word| is_name(word) && !is_zone(word, &prefix));
+        let word = word.unwrap_or_default();
         let word = without_date(word).trim_matches(['[', ']']);
         // `kubectl logs --prefix` writes pod/NAME/CONTAINER.
         let pod = word
@@ -174,18 +175,33 @@ fn is_name(word: &str) -> bool {
     let is_field = word
         .split_once('=')
         .is_some_and(|(key, _)| !key.contains('/'));
-    // Such as CET and PDT.
-    let is_zone = (3..=4).contains(&word.len())
-        && word.ends_with('T')
-        && word.bytes().all(|byte| byte.is_ascii_uppercase());
     let has_letter = word.starts_with(char::is_alphabetic)
         || word.contains(|letter: char| letter.is_alphabetic() && !"TZ".contains(letter));
     let bare = word.trim_matches(|letter: char| !letter.is_alphanumeric());
     let mut others = NO_NAMES.split(' ');
     (is_address || has_letter)
         && !is_field
-        && !is_zone
         && !others.any(|other| other.len() > 1 && other.eq_ignore_ascii_case(bare) || other == bare)
+}
+
+/// Such as CET or PDT after a time of day. Elsewhere, WEST is a host, and so it is after the date of syslog, which has no zone.
+fn is_zone(word: &str, prefix: &str) -> bool {
+    let word = word.trim_suffix(']');
+    let is_abbreviation = (3..=4).contains(&word.len())
+        && word.ends_with('T')
+        && word.bytes().all(|byte| byte.is_ascii_uppercase());
+    let Some(place) = prefix.substr_range(word).filter(|_| is_abbreviation) else {
+        return false;
+    };
+    let before = prefix[..place.start]
+        .trim_end()
+        .trim_suffix(" AM")
+        .trim_suffix(" PM");
+    let last = before.rsplit([' ', '[']).next().unwrap_or(before);
+    let is_clock = last.contains(':')
+        && last.ends_with(|letter: char| letter.is_ascii_digit())
+        && last.bytes().all(|byte| b"0123456789:.,".contains(&byte));
+    is_clock && dates::without_year(before.as_bytes(), 0).is_none()
 }
 
 #[cfg(test)]
@@ -229,6 +245,14 @@ mod tests {
                 "Sat 2027-01-09 14:34:36 CET host0 redis-server[7]: ",
                 "host0",
             ),
+            (
+                "Sat 2027-07-10 14:34:36 WEST EAST redis-server[7]: ",
+                "EAST",
+            ),
+            ("[2027/01/09 02:34:36 PM PST] n1: ", "n1"),
+            ("Jan  9 14:34:36 WEST redis-server[7]: ", "WEST"),
+            ("2027-01-09T14:34:36+01:00 TEST redis-server[7]: ", "TEST"),
+            ("EAST  | ", "EAST"),
             ("level=info host=n1 msg=", "n1"),
             ("n1 | level=info msg=\"", "n1"),
         ] {
