@@ -1,16 +1,14 @@
 //! Errors and warnings about a drill, each with its position in the text and a hint.
 
-use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
+use std::{fmt, iter};
 
-use miette::{
-    GraphicalReportHandler, GraphicalTheme, LabeledSpan, MietteError, MietteSpanContents,
-    SourceCode, SourceSpan, SpanContents,
-};
+use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Renderer, Snippet};
 use tiny_sort::stable::sort_by_key;
 
 use redrill_reports::escape::printable;
+use redrill_reports::text::wrapped;
 use redrill_sim::limits::TooMany;
 
 use super::source::{Sources, Span};
@@ -21,20 +19,17 @@ const PLAIN_WIDTH_COLUMNS: usize = 100;
 /// More errors or warnings are only counted.
 const MAX_SHOWN: usize = 50;
 
-/// Longer lines are shown in part, bytes.
-const MAX_LINE: usize = 400;
-
 /// Longer values are marked only at their start, bytes.
 const MAX_MARKED: usize = 200;
 
 /// An error or a warning about a drill.
 #[derive(Clone, Debug)]
 pub struct Diagnostic {
-    severity: miette::Severity,
+    severity: Severity,
     message: String,
-    labels: Vec<LabeledSpan>,
+    labels: Vec<Label>,
     help: Option<String>,
-    source: Option<WholeLines>,
+    source: Option<SourceText>,
     position: (usize, usize),
 }
 
@@ -58,46 +53,22 @@ pub struct TextStyle {
     pub width_columns: usize,
 }
 
-/// Source code for miette that shows exactly the lines of a span, without context lines.
-#[derive(Clone, Debug)]
-struct WholeLines {
-    name: String,
-    text: Arc<str>,
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Severity {
+    Error,
+    Warning,
 }
 
-impl SourceCode for WholeLines {
-    fn read_span<'a>(
-        &'a self,
-        span: &SourceSpan,
-        lines_before: usize,
-        _lines_after: usize,
-    ) -> Result<Box<dyn SpanContents<'a> + 'a>, MietteError> {
-        let text = &*self.text;
-        let (first, last) = (span.offset(), span.offset() + span.len());
-        let (Some(before), Some(after)) = (text.get(..first), text.get(last..)) else {
-            return Err(MietteError::OutOfBounds);
-        };
-        // Of a long line, only the part around the span.
-        let from = before.floor_char_boundary(first.saturating_sub(MAX_LINE));
-        let to = after.floor_char_boundary(MAX_LINE);
-        let whole_start = before.rfind('\n').map_or(0, |at| at + 1);
-        let line_start = whole_start.max(from);
-        let line_end = last + after[..to].find(['\r', '\n']).unwrap_or(to);
-        // A call without context lines asks for the position of the span itself.
-        let column = match lines_before {
-            0 => before[whole_start..].chars().count(),
-            _ => 0,
-        };
-        let lines = &text[line_start..line_end];
-        Ok(Box::new(MietteSpanContents::new_named(
-            self.name.clone(),
-            lines.as_bytes(),
-            (line_start, lines.len()).into(),
-            before.matches('\n').count(),
-            column,
-            lines.matches('\n').count() + 1,
-        )))
-    }
+#[derive(Clone, Debug)]
+struct Label {
+    bytes: Range<usize>,
+    text: String,
+}
+
+#[derive(Clone, Debug)]
+struct SourceText {
+    name: String,
+    text: Arc<str>,
 }
 
 /// Collects errors and warnings while a drill is read. Reading continues after an error, so that
@@ -110,7 +81,7 @@ pub(crate) struct Diagnostics {
 /// An error or warning whose spans are not yet resolved to source text.
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) struct Draft {
-    severity: miette::Severity,
+    severity: Severity,
     message: String,
     labels: Vec<(Span, String)>,
     help: Option<String>,
@@ -128,7 +99,7 @@ impl Default for TextStyle {
 impl Draft {
     pub(crate) fn error(message: impl Into<String>, span: Span, label: impl Into<String>) -> Self {
         Self {
-            severity: miette::Severity::Error,
+            severity: Severity::Error,
             message: message.into(),
             labels: vec![(span, label.into())],
             help: None,
@@ -141,13 +112,13 @@ impl Draft {
         label: impl Into<String>,
     ) -> Self {
         Self {
-            severity: miette::Severity::Warning,
+            severity: Severity::Warning,
             ..Self::error(message, span, label)
         }
     }
 
     pub(crate) fn into_warning(self) -> Self {
-        let severity = miette::Severity::Warning;
+        let severity = Severity::Warning;
         Self { severity, ..self }
     }
 
@@ -181,10 +152,13 @@ impl Draft {
                 .iter()
                 // A message can show only one source. Labels in another source are left out.
                 .filter(|(span, _)| source == Some(sources.of(*span)))
-                .map(|(span, label)| LabeledSpan::at(marked(sources, *span), label))
+                .map(|(span, label)| Label {
+                    bytes: marked(sources, *span),
+                    text: label.clone(),
+                })
                 .collect(),
             help: self.help,
-            source: source.map(|source| WholeLines {
+            source: source.map(|source| SourceText {
                 name: source.name.clone(),
                 text: Arc::clone(&source.text),
             }),
@@ -217,7 +191,7 @@ impl Diagnostics {
     pub(crate) fn count(&self) -> usize {
         self.found
             .iter()
-            .filter(|draft| draft.severity == miette::Severity::Error)
+            .filter(|draft| draft.severity == Severity::Error)
             .count()
     }
 
@@ -227,8 +201,7 @@ impl Diagnostics {
             .map(|draft| draft.resolve(sources))
             .collect();
         sort_by_key(&mut resolved, |diagnostic| diagnostic.position);
-        (resolved.into_iter())
-            .partition(|diagnostic| diagnostic.severity == miette::Severity::Error)
+        (resolved.into_iter()).partition(|diagnostic| diagnostic.severity == Severity::Error)
     }
 }
 
@@ -236,7 +209,7 @@ impl Diagnostic {
     /// An error without a position, such as an unreadable file.
     pub(crate) fn without_position(message: impl Into<String>, help: impl Into<String>) -> Self {
         Self {
-            severity: miette::Severity::Error,
+            severity: Severity::Error,
             message: message.into(),
             labels: Vec::new(),
             help: Some(help.into()),
@@ -251,7 +224,7 @@ impl Diagnostic {
         help: impl Into<String>,
     ) -> Self {
         Self {
-            severity: miette::Severity::Warning,
+            severity: Severity::Warning,
             ..Self::without_position(message, help)
         }
     }
@@ -279,7 +252,7 @@ impl Diagnostic {
     pub fn hint(&self) -> Option<&str> {
         self.help
             .as_deref()
-            .or_else(|| self.labels.first()?.label())
+            .or_else(|| Some(&self.labels.first()?.text))
     }
 
     /// The first messages of a list as text, and how many there are in addition.
@@ -296,19 +269,55 @@ impl Diagnostic {
     /// The message with the source lines it refers to.
     #[must_use]
     pub fn render(&self, style: TextStyle) -> String {
-        let theme = if style.color {
-            GraphicalTheme::unicode()
-        } else {
-            GraphicalTheme::unicode_nocolor()
+        let level = match self.severity {
+            Severity::Error => Level::ERROR,
+            Severity::Warning => Level::WARNING,
         };
-        let mut text = String::new();
-        let handler = GraphicalReportHandler::new_themed(theme)
-            .with_width(style.width_columns)
-            .with_word_splitter(textwrap::WordSplitter::NoHyphenation)
-            .with_context_lines(1);
-        // Writing to a string does not fail.
-        let _ = handler.render_report(&mut text, self);
-        text
+        // The renderer indents the further lines of a text, but does not wrap it.
+        let wrap = |text: &str, start: &str| {
+            let width = style.width_columns.saturating_sub(start.len());
+            let lines: Vec<String> = text.lines().map(|line| wrapped(line, width)).collect();
+            printable(&lines.join("\n")).into_owned()
+        };
+        let title = level.primary_title(wrap(&self.message, "warning: "));
+        let help = self
+            .help
+            .iter()
+            .map(|help| Level::HELP.message(wrap(help, "1234 = help: ")));
+        let group = Group::with_title(title)
+            .elements(self.snippet())
+            .elements(help);
+        let renderer = if style.color {
+            Renderer::styled()
+        } else {
+            Renderer::plain()
+        };
+        renderer.term_width(style.width_columns).render(&[group]) + "\n"
+    }
+
+    /// The lines that have a label. The renderer would index all lines of a file.
+    fn snippet(&self) -> Option<Snippet<'_, Annotation<'_>>> {
+        let SourceText { name, text } = self.source.as_ref()?;
+        let start = self.labels.iter().map(|label| label.bytes.start).min()?;
+        let end = self.labels.iter().map(|label| label.bytes.end).max()?;
+        let (before, after) = (text.get(..start)?, text.get(end..)?);
+        let first = before.rfind('\n').map_or(0, |line_end| line_end + 1);
+        let last = end
+            + after
+                .find('\n')
+                .map_or(after.len(), |line_end| line_end + 1);
+        let kinds =
+            iter::once(AnnotationKind::Primary).chain(iter::repeat(AnnotationKind::Context));
+        let annotations = kinds
+            .zip(&self.labels)
+            .map(|(kind, Label { bytes, text })| {
+                kind.span(bytes.start - first..bytes.end - first)
+                    .label(text)
+            });
+        let snippet = Snippet::source(&text[first..last])
+            .path(name)
+            .line_start(1 + before.matches('\n').count());
+        Some(snippet.annotations(annotations))
     }
 }
 
@@ -388,29 +397,6 @@ impl fmt::Display for Diagnostic {
 
 impl std::error::Error for Diagnostic {}
 
-impl miette::Diagnostic for Diagnostic {
-    fn severity(&self) -> Option<miette::Severity> {
-        Some(self.severity)
-    }
-
-    fn help<'a>(&'a self) -> Option<Box<dyn fmt::Display + 'a>> {
-        let help = self.help.as_ref()?;
-        Some(Box::new(help))
-    }
-
-    fn source_code(&self) -> Option<&dyn SourceCode> {
-        let source = self.source.as_ref()?;
-        Some(source)
-    }
-
-    fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {
-        if self.labels.is_empty() {
-            return None;
-        }
-        Some(Box::new(self.labels.iter().cloned()))
-    }
-}
-
 impl fmt::Display for InvalidDrill {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
@@ -424,3 +410,28 @@ impl fmt::Display for InvalidDrill {
 redrill_sim::debug_as_display!(InvalidDrill);
 
 impl std::error::Error for InvalidDrill {}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn any_part_of_any_text_can_be_marked(
+            parts in proptest::collection::vec("[a \\t\\r\\né漢🦀\\u{301}\\u{1b}]{0,4}|[a \\t漢\\u{301}]{0,150}", 5),
+            width_columns in 0..120_usize,
+        ) {
+            let mut sources = Sources::default();
+            let whole = sources.add("mine.toml", &parts.concat());
+            let offset = |count: usize| parts[..count].concat().len();
+            let draft = Draft::error("wrong", whole.part(&(offset(1)..offset(2))), "here")
+                .also(whole.part(&(offset(3)..offset(4))), "and here");
+            let text = draft.resolve(&sources).render(TextStyle { color: false, width_columns });
+            let line = 1 + parts[0].matches('\n').count();
+            prop_assert!(text.contains("and here"), "{text}");
+            prop_assert!(parts[1].is_empty() || text.contains(&format!("mine.toml:{line}:")), "{text}");
+        }
+    }
+}

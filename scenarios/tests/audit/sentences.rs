@@ -262,12 +262,12 @@ pub(crate) fn says_cannot_be_met(warning: &str) -> bool {
 }
 
 pub(crate) fn says_no_failover_is_possible(warning: &str) -> bool {
-    warning.contains("── no failover is possible")
+    warning.contains("^ no failover is possible")
 }
 
-/// The 5 of `╭─[mine.toml:5:9]`.
+/// The 5 of `--> mine.toml:5:9`.
 pub(crate) fn line_of_warning(warning: &str) -> Option<usize> {
-    after(warning, "╭─[")?.split(':').nth(1)?.parse().ok()
+    after(warning, "--> ")?.split(':').nth(1)?.parse().ok()
 }
 
 /// The 3 of "in 3 of 20 runs".

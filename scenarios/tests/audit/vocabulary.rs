@@ -99,10 +99,8 @@ fn keywords(drill: &str, setting: &str) -> Vec<String> {
         .err();
     let errors = error.iter().flat_map(|error| &error.errors);
     let mut unknown = errors.filter(|error| error.message().starts_with("unknown value"));
-    let help = unknown.find_map(|error| Some(miette::Diagnostic::help(error)?.to_string()));
-    let list = help
-        .as_deref()
-        .and_then(|help| help.strip_prefix("known: "));
+    let help = unknown.find_map(|error| error.hint());
+    let list = help.and_then(|help| help.strip_prefix("known: "));
     // Engines are drawn from their own list.
     let is_shared = setting.contains("engine") || setting.contains("revision");
     let list = list.filter(|_| !is_shared);

@@ -393,12 +393,7 @@ fn a_wrong_file_gets_the_right_advice() {
     ] {
         let done = redrill(folder.path(), arguments);
         assert_eq!(done.code, 3);
-        let words: Vec<&str> = done
-            .err
-            .split_whitespace()
-            .filter(|word| *word != "│")
-            .collect();
-        assert!(words.join(" ").contains(said), "{}", done.err);
+        assert!(one_line(&done.err).contains(said), "{}", done.err);
     }
 }
 
@@ -503,11 +498,7 @@ fn a_text_without_nodes_is_explained() {
     ] {
         let done = import(text, &[]);
         assert_eq!((done.code, done.out.as_str()), (3, ""), "{text}");
-        assert!(
-            done.err.replace("\n  │ ", " ").contains(said),
-            "{}",
-            done.err
-        );
+        assert!(one_line(&done.err).contains(said), "{}", done.err);
     }
 }
 

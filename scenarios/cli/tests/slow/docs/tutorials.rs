@@ -195,7 +195,7 @@ fn each_recipe_is_a_drill_that_passes_without_a_warning() {
     for recipe in page.blocks.iter().filter(|block| block.language == "toml") {
         fs::write(folder.path().join("drill.toml"), &recipe.code).unwrap();
         let done = redrill(folder.path(), &["run", "drill.toml", "--seeds", "2"]);
-        let passes = done.code == 0 && !done.err.contains('⚠');
+        let passes = done.code == 0 && !done.err.contains("warning: ");
         assert!(passes, "{}\n{}{}", recipe.code, done.err, done.out);
     }
 }

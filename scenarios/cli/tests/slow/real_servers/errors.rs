@@ -17,13 +17,8 @@ fn a_file_that_cannot_be_simulated_is_refused_with_the_reason() {
     ];
     for (file, reason) in files {
         let done = drill.run(file, &[]);
-        let words: Vec<&str> = done
-            .err
-            .split_whitespace()
-            .filter(|it| *it != "│")
-            .collect();
         assert!(
-            done.code == 2 && words.join(" ").contains(reason),
+            done.code == 2 && one_line(&done.err).contains(reason),
             "{file}: {}",
             done.err
         );
@@ -96,7 +91,7 @@ fn trouble_of_our_own_machine_is_named() {
         let mut shell = std::process::Command::new("sh");
         shell.args(["-c", &script, env!("CARGO_BIN_EXE_redrill")]);
         let done = shell.current_dir(drill.0.path()).output().unwrap();
-        let said = String::from_utf8_lossy(&done.stderr).replace('│', " ");
+        let said = String::from_utf8_lossy(&done.stderr);
         let said = one_line(&said);
         assert!(said.contains(name) && !said.contains("network"), "{said}");
     }

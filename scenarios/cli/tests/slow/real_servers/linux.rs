@@ -169,7 +169,6 @@ fn a_call_that_is_not_simulated_ends_the_run_with_its_name() {
     let drill = Drill::new("");
     for (code, name) in calls {
         let printed = drill.ends_with(4, &["--load-module", &drill.module(code)]);
-        let printed = printed.replace(" │", "");
         assert!(
             printed.contains(&format!("m1 uses {name}, which")),
             "{printed}"
