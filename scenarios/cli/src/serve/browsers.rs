@@ -5,9 +5,9 @@
 
 use std::net::IpAddr;
 
-use hyper::HeaderMap;
-use hyper::header::{HOST, HeaderValue, ORIGIN};
-use hyper::http::uri::Authority;
+use axum::http::HeaderMap;
+use axum::http::header::{HOST, HeaderValue, ORIGIN};
+use axum::http::uri::Authority;
 
 /// Says why a request may come from a web page.
 pub(super) fn check(headers: &HeaderMap) -> Result<(), &'static str> {

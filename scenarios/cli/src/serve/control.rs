@@ -2,11 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
 use redrill::internal::gateway::{self, Tunnels};
 use redrill::sim::trace::Phase;
 use serde_json::json;
@@ -15,10 +12,10 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::ServeArguments;
 use super::heal::heal;
 use super::requests::{Control, Sender};
 use super::status::Status;
+use super::{ServeArguments, routes};
 use crate::output;
 
 /// The ports of the nodes were free when the command started, so this takes only a moment.
@@ -109,7 +106,7 @@ pub(super) async fn run_outside(
     }
     read_lines(Arc::clone(&control), options.until_eof);
     tokio::spawn(end_on_interrupt(Arc::clone(&control)));
-    answer_requests(&listener, &control).await;
+    answer_requests(listener, &control).await;
     Ok(())
 }
 
@@ -123,40 +120,16 @@ async fn listen(port: u16, is_of_node: impl Fn(u16) -> bool) -> std::io::Result<
     }
 }
 
-async fn answer_requests(listener: &TcpListener, control: &Arc<Control>) {
-    let mut status = control.status.clone();
-    let answering = Arc::new(AtomicUsize::new(0));
-    loop {
-        tokio::select! {
-            accepted = listener.accept() => {
-                let stream = match accepted {
-                    Ok((stream, _)) => stream,
-                    Err(error) => {
-                        gateway::cannot_accept(&error).await;
-                        continue;
-                    }
-                };
-                let (control, answering) = (Arc::clone(control), Arc::clone(&answering));
-                answering.fetch_add(1, Ordering::Relaxed);
-                tokio::spawn(async move {
-                    let service = service_fn(|request| control.respond(request));
-                    let connection = hyper::server::conn::http1::Builder::new()
-                        .keep_alive(false)
-                        .serve_connection(TokioIo::new(stream), service);
-                    let _ = connection.await;
-                    answering.fetch_sub(1, Ordering::Relaxed);
-                });
-            }
-            changed = status.changed() => if changed.is_err() { break },
-        }
-    }
+async fn answer_requests(listener: TcpListener, control: &Arc<Control>) {
+    let end_of_drill = || {
+        let mut status = control.status.clone();
+        async move { while status.changed().await.is_ok() {} }
+    };
+    let server = axum::serve(listener, routes::guarded(control));
+    let server = tokio::spawn(server.with_graceful_shutdown(end_of_drill()).into_future());
+    end_of_drill().await;
     // Somebody may still read the result.
-    for _ in 0..100 {
-        if answering.load(Ordering::Relaxed) == 0 {
-            break;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
+    let _ = timeout(Duration::from_secs(1), server).await;
 }
 
 /// Each line on standard input is a step. An empty line runs the next one of the drill, and `heal` ends all faults.

@@ -1,6 +1,6 @@
 //! `POST /heal`: ends faults before their time.
 
-use hyper::StatusCode;
+use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::json;
 

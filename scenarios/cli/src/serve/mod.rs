@@ -14,6 +14,7 @@ mod ports;
 mod real_time;
 mod repeat;
 mod requests;
+mod routes;
 mod simulated;
 mod status;
 pub(crate) mod token;
@@ -122,7 +123,8 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
 fn in_simulated_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String> {
     let (steering, mut control) = prepare(arguments, drill, &[]);
     control.is_simulated = true;
-    let mut conductor = Simulated::new(steering, &control);
+    let control = Arc::new(control);
+    let mut conductor = Simulated::new(steering, Arc::clone(&control));
     let (json, exit) =
         run_and_report(&control, arguments.out.as_deref(), |drill, repeat, each| {
             drill.run(arguments.seed, repeat, &[], &mut conductor, each)

@@ -1,44 +1,30 @@
 //! The answers to control requests.
 
-use std::convert::Infallible;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
-use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::{Bytes, Incoming};
-use hyper::{Request, Response, StatusCode};
+use axum::http::StatusCode;
 use redrill::internal::LiveStep;
-use redrill::sim::limits::{STEPS, TEXT_MB};
+use redrill::sim::limits::STEPS;
 use redrill::sim::scenario::{StepAction, Trigger};
 use redrill::{LiveDrill, TextStyle};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::{Mutex, oneshot, watch};
 
-use super::browsers;
 use super::conductor::{Change, Wish};
-use super::heal::heal;
 use super::real_time::Failure;
 use super::status::Status;
-use super::token::after_token;
-use super::wait::wait;
-
-const ROUTES: &str = "there are GET /, /nodes, /events, /drill, /password and /login, and POST /steps, /heal, /wait and /stop";
 
 const NEEDS_TOKEN: &str = "this request can reveal a password of the drill: send it to the whole `control` URL that redrill serve has printed";
 
 /// The body of a response, or why there is none.
 pub(super) type Answer = Result<String, Refusal>;
-type Refusal = (StatusCode, String);
+pub(super) type Refusal = (StatusCode, String);
 
 pub(super) fn invalid(why: impl ToString) -> Refusal {
     (StatusCode::BAD_REQUEST, why.to_string())
-}
-
-pub(super) fn with_status(answer: Answer) -> (StatusCode, String) {
-    let (code, text) = answer.map_or_else(|refusal| refusal, |text| (StatusCode::OK, text));
-    (code, format!("{}\n", text.trim_end()))
 }
 
 pub(super) fn over() -> Refusal {
@@ -89,84 +75,20 @@ struct Stop {
 }
 
 impl Control {
-    pub(super) async fn respond(
-        &self,
-        request: Request<Incoming>,
-    ) -> Result<Response<Full<Bytes>>, Infallible> {
-        let (code, text) = with_status(self.receive(request).await);
-        let mut response = Response::new(Full::from(text));
-        *response.status_mut() = code;
-        Ok(response)
+    pub(super) fn password(&self, sender: Sender) -> Answer {
+        sender.may_know_passwords()?;
+        Ok(json!(self.drill.password()).to_string())
     }
 
-    async fn receive(&self, request: Request<Incoming>) -> Answer {
-        let (head, body) = request.into_parts();
-        let body = Limited::new(body, TEXT_MB.most as usize * 1_000_000)
-            .collect()
-            .await
-            .map_err(invalid)?;
-        browsers::check(&head.headers).map_err(|why| (StatusCode::FORBIDDEN, why.to_owned()))?;
-        let (sender, path) = self.sender_and_route(head.uri.path());
-        self.answer(head.method.as_str(), path, body.to_bytes().into(), sender)
-            .await
-    }
-
-    fn sender_and_route<'a>(&self, path: &'a str) -> (Sender, &'a str) {
-        let Some(token) = &self.token_path else {
-            return (Sender::Owner, path);
-        };
-        match after_token(path, token) {
-            Some("") => (Sender::Owner, "/"),
-            Some(route) => (Sender::Owner, route),
-            None => (Sender::Stranger, path),
-        }
-    }
-
-    pub(super) async fn answer(
-        &self,
-        method: &str,
-        path: &str,
-        body: Vec<u8>,
-        sender: Sender,
-    ) -> Answer {
-        let body = redrill::internal::decode_text(&body).map_err(invalid)?;
-        match (method, path) {
-            ("GET", "/") => Ok(self.describe()),
-            ("GET", "/nodes") => Ok(json!(self.status.borrow().nodes).to_string()),
-            ("GET", "/events") => Ok(json!(self.status.borrow().events).to_string()),
-            ("GET", "/drill") => Ok(self.status.borrow().drill()),
-            ("GET", "/password") => {
-                sender.may_know_passwords()?;
-                Ok(json!(self.drill.password()).to_string())
-            }
-            ("GET", "/login") => {
-                sender.may_know_passwords()?;
-                let mut login = json!(self.drill.login());
-                login["certificate"] =
-                    json!(self.certificate.as_deref().map(|it| it.to_string_lossy()));
-                Ok(login.to_string())
-            }
-            ("POST", "/steps") => {
-                let (step, words) = self.run_step(&body, sender).await?;
-                Ok(json!({"running": words, "step": step}).to_string())
-            }
-            ("POST", "/heal") => heal(&as_toml(&body)?, self).await,
-            ("POST", "/wait") => wait(&as_toml(&body)?, self).await,
-            ("POST", "/stop") if self.is_simulated => Err(invalid(
-                "in simulated time, the drill ends when its program does",
-            )),
-            ("POST", "/stop") => self.stop(&body).await,
-            (
-                _,
-                "/" | "/nodes" | "/events" | "/drill" | "/password" | "/login" | "/steps" | "/heal"
-                | "/wait" | "/stop",
-            ) => Err((StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned())),
-            _ => Err((StatusCode::NOT_FOUND, ROUTES.to_owned())),
-        }
+    pub(super) fn login(&self, sender: Sender) -> Answer {
+        sender.may_know_passwords()?;
+        let mut login = json!(self.drill.login());
+        login["certificate"] = json!(self.certificate.as_deref().map(Path::to_string_lossy));
+        Ok(login.to_string())
     }
 
     /// The state of the drill as JSON.
-    fn describe(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let status = self.status.borrow();
         let nodes: Vec<_> = (0..status.nodes.len())
             .map(|node| status.address(node))
@@ -234,7 +156,12 @@ impl Control {
     }
 
     /// Ends the drill and returns its summary.
-    async fn stop(&self, body: &str) -> Answer {
+    pub(super) async fn stop(&self, body: &str) -> Answer {
+        if self.is_simulated {
+            return Err(invalid(
+                "in simulated time, the drill ends when its program does",
+            ));
+        }
         // Earlier releases ignored the body, so any body ends the drill.
         let stop = as_toml(body).ok().and_then(|it| toml::from_str(&it).ok());
         if let Some(Stop { failed: Some(why) }) = stop {
@@ -269,7 +196,7 @@ const fn can_reach_settings(action: &StepAction) -> bool {
 }
 
 /// A request may be written in TOML or in JSON.
-fn as_toml(text: &str) -> Answer {
+pub(super) fn as_toml(text: &str) -> Answer {
     if !text.trim_start().starts_with('{') {
         return Ok(text.to_owned());
     }

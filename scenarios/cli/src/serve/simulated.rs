@@ -6,28 +6,38 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
+use axum::Router;
+use axum::body::{Body, to_bytes};
+use axum::extract::Request;
+use axum::response::{IntoResponse, Response};
 use redrill::internal::{Leader, Session};
 use redrill::sim::trace::{Event, Record};
+use tower::ServiceExt;
 
 use super::conductor::Steering;
-use super::requests::{Answer, Control, Sender, invalid, with_status};
+use super::requests::{Control, Sender, invalid};
+use super::routes::routes;
 
-type Answering<'a> = Pin<Box<dyn Future<Output = Answer> + 'a>>;
+/// Gives the bytes of the response.
+type Answering = Pin<Box<dyn Future<Output = Vec<u8>>>>;
 
-pub(super) struct Simulated<'a> {
+pub(super) struct Simulated {
     steering: Steering,
-    control: &'a Control,
+    control: Arc<Control>,
+    routes: Router,
     /// By connection.
-    open: BTreeMap<u64, Answering<'a>>,
+    open: BTreeMap<u64, Answering>,
     records_seen: usize,
 }
 
-impl<'a> Simulated<'a> {
-    pub(super) const fn new(steering: Steering, control: &'a Control) -> Self {
+impl Simulated {
+    pub(super) fn new(steering: Steering, control: Arc<Control>) -> Self {
         Self {
             steering,
+            routes: routes(Arc::clone(&control)),
             control,
             open: BTreeMap::new(),
             records_seen: 0,
@@ -35,7 +45,7 @@ impl<'a> Simulated<'a> {
     }
 }
 
-impl Leader for Simulated<'_> {
+impl Leader for Simulated {
     fn tick(&mut self, session: &mut Session<'_>) {
         if self.has_program_ended(&session.controls.records()) {
             self.control.end();
@@ -46,7 +56,7 @@ impl Leader for Simulated<'_> {
     }
 }
 
-impl Simulated<'_> {
+impl Simulated {
     fn has_program_ended(&mut self, records: &[Record]) -> bool {
         let new = &records[std::mem::replace(&mut self.records_seen, records.len())..];
         new.iter()
@@ -56,50 +66,59 @@ impl Simulated<'_> {
     fn respond(&mut self, connection: u64, request: &[u8]) -> Option<Vec<u8>> {
         let answering = match self.open.entry(connection) {
             Entry::Occupied(open) => open.into_mut(),
-            Entry::Vacant(new) => new.insert(begin(self.control, request)?),
+            Entry::Vacant(new) => {
+                let request = parse(request).transpose()?;
+                new.insert(Box::pin(answer(self.routes.clone(), request)))
+            }
         };
-        let Poll::Ready(answer) = answering
-            .as_mut()
-            .poll(&mut Context::from_waker(Waker::noop()))
-        else {
+        let context = &mut Context::from_waker(Waker::noop());
+        let Poll::Ready(response) = answering.as_mut().poll(context) else {
             return None;
         };
         self.open.remove(&connection);
-        let (code, body) = with_status(answer);
-        let length = body.len();
-        Some(
-            format!(
-                "HTTP/1.1 {code}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
-            )
-            .into_bytes(),
-        )
+        Some(response)
     }
 }
 
+async fn answer(routes: Router, request: Result<Request, String>) -> Vec<u8> {
+    let response: Response = match request {
+        Ok(request) => routes.oneshot(request).await.into_response(),
+        Err(why) => invalid(why + "\n").into_response(),
+    };
+    let status = response.status();
+    let body = to_bytes(response.into_body(), usize::MAX)
+        .await
+        .unwrap_or_default();
+    let length = body.len();
+    let head =
+        format!("HTTP/1.1 {status}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n");
+    [head.as_bytes(), &body].concat()
+}
+
 /// `None` until the request is complete.
-fn begin<'a>(control: &'a Control, bytes: &[u8]) -> Option<Answering<'a>> {
-    let refuse = |why: String| Some(Box::pin(async { Err(invalid(why)) }) as Answering<'a>);
+fn parse(bytes: &[u8]) -> Result<Option<Request>, String> {
     let mut headers = [httparse::EMPTY_HEADER; 64];
-    let mut request = httparse::Request::new(&mut headers);
-    let start = match request.parse(bytes) {
-        Ok(httparse::Status::Complete(start)) => start,
-        Ok(httparse::Status::Partial) => return None,
-        Err(error) => return refuse(error.to_string()),
+    let mut head = httparse::Request::new(&mut headers);
+    let httparse::Status::Complete(start) = head.parse(bytes).map_err(|error| error.to_string())?
+    else {
+        return Ok(None);
     };
     let header = |name: &str| {
-        request
-            .headers
+        head.headers
             .iter()
-            .find(|it| it.name.eq_ignore_ascii_case(name))
+            .find(|header| header.name.eq_ignore_ascii_case(name))
     };
     if header("transfer-encoding").is_some() {
-        return refuse("send the body with its Content-Length".to_owned());
+        return Err("send the body with its Content-Length".to_owned());
     }
-    let length =
-        header("content-length").and_then(|it| str::from_utf8(it.value).ok()?.trim().parse().ok());
-    let body = bytes[start..].get(..length.unwrap_or(0))?.to_vec();
-    let (method, path) = (request.method?.to_owned(), request.path?.to_owned());
-    Some(Box::pin(async move {
-        control.answer(&method, &path, body, Sender::Owner).await
-    }))
+    let length = header("content-length")
+        .and_then(|length| str::from_utf8(length.value).ok()?.trim().parse().ok());
+    let request = bytes[start..].get(..length.unwrap_or(0)).map(|body| {
+        Request::builder()
+            .method(head.method.unwrap_or_default())
+            .uri(head.path.unwrap_or_default())
+            .extension(Sender::Owner)
+            .body(Body::from(body.to_vec()))
+    });
+    request.transpose().map_err(|error| error.to_string())
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hyper::StatusCode;
+use axum::http::StatusCode;
 use redrill::sim::trace::Phase;
 use serde::Deserialize;
 use serde_json::json;
