@@ -134,11 +134,12 @@ pub(crate) fn without_client_commands(saved: &str) -> Option<String> {
     Some(command_line(&shlex::split(saved)?))
 }
 
-/// Quotes a word for a POSIX shell, if necessary.
+/// Quotes a word for a POSIX shell, if necessary. `shlex` alone would also quote `--set masters=5`.
 fn quoted(word: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
     if !word.is_empty() && word.chars().all(plain) {
         return word.to_owned();
     }
-    format!("'{}'", word.replace('\'', r"'\''"))
+    // Only a zero byte has no quoting, and no argument can have one.
+    shlex::try_quote(word).map_or_else(|_| format!("{word:?}"), String::from)
 }

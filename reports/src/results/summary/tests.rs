@@ -324,7 +324,7 @@ fn words_are_quoted_for_the_shell() {
     };
     assert_eq!(
         invocation.repeat(1),
-        r"redrill run 'my drills/a'\''b.toml' --seed 1 --bug votes-twice"
+        r#"redrill run "my drills/a'b.toml" --seed 1 --bug votes-twice"#
     );
 }
 
