@@ -1,16 +1,17 @@
 //! Writes results as JUnit XML, so that CI systems can show them.
 
-use std::time::Duration;
+use std::io;
 
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quick_xml::events::{BytesDecl, BytesText, Event};
+use quick_xml::{ElementWriter, Writer};
+
+type Xml = Writer<Vec<u8>>;
 
 /// One test case: a seed of a drill, or an expectation for all of them.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Case {
     /// A name that is unique within the suite: `seed 7`, `failover-time p99 < 10s`.
     pub name: String,
-    /// Duration on this machine. Use `None` if the file must be reproducible.
-    pub wall_time: Option<Duration>,
     pub outcome: Outcome,
 }
 
@@ -35,15 +36,7 @@ pub enum Outcome {
 /// The report could not be written.
 #[derive(Debug, thiserror::Error)]
 #[error("the JUnit report cannot be written")]
-pub struct JunitError(#[from] quick_junit::SerializeError);
-
-/// Writes the test cases as a JUnit file with one suite.
-///
-/// # Errors
-/// [`JunitError`] if the XML cannot be written.
-pub fn report(suite: &str, cases: &[Case]) -> Result<String, JunitError> {
-    report_with_skipped(suite, cases, &[])
-}
+pub struct JunitError(#[from] io::Error);
 
 /// A check that did not take place, although the verdict is not affected.
 pub(crate) struct Skipped {
@@ -51,46 +44,95 @@ pub(crate) struct Skipped {
     pub(crate) why: String,
 }
 
+/// Writes the test cases as a JUnit file with one suite. It has no times, so that it is reproducible.
 pub(crate) fn report_with_skipped(
     suite: &str,
     cases: &[Case],
     skipped: &[Skipped],
 ) -> Result<String, JunitError> {
-    let mut tests = TestSuite::new(suite);
-    for case in cases {
-        let status = match &case.outcome {
-            Outcome::Passed => TestCaseStatus::success(),
-            Outcome::Failed { message, detail } => {
-                let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-                status.set_message(message.as_str());
-                status.set_type("invalid");
-                status.set_description(detail.as_str());
-                status
-            }
-            Outcome::Inconclusive { message } => {
-                let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-                status.set_message(message.as_str());
-                status.set_type("inconclusive");
-                status
-            }
-        };
-        let mut test = TestCase::new(case.name.as_str(), status);
-        test.set_classname(suite);
-        if let Some(wall_time) = case.wall_time {
-            test.set_time(wall_time);
+    let count =
+        |is_kind: fn(&Outcome) -> bool| cases.iter().filter(|case| is_kind(&case.outcome)).count();
+    let counts = [
+        ("tests", cases.len() + skipped.len()),
+        ("skipped", skipped.len()),
+        (
+            "failures",
+            count(|outcome| matches!(outcome, Outcome::Failed { .. })),
+        ),
+        (
+            "errors",
+            count(|outcome| matches!(outcome, Outcome::Inconclusive { .. })),
+        ),
+    ]
+    .map(|(name, count)| (name, count.to_string()));
+    let counts = counts
+        .each_ref()
+        .map(|(name, count)| (*name, count.as_str()));
+    let suite = &*legal(suite);
+    let write_suite = |xml: &mut Xml| {
+        cases
+            .iter()
+            .try_for_each(|case| write_case(xml, suite, case))?;
+        skipped
+            .iter()
+            .try_for_each(|skipped| write_skipped(xml, suite, skipped))
+    };
+    let mut xml = Writer::new_with_indent(Vec::new(), ' ', 4);
+    xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+    let all = xml
+        .create_element("testsuites")
+        .with_attribute(("name", "redrill"));
+    all.with_attributes(counts).write_inner_content(|xml| {
+        let one = xml
+            .create_element("testsuite")
+            .with_attribute(("name", suite));
+        one.with_attributes(counts)
+            .write_inner_content(write_suite)
+            .map(drop)
+    })?;
+    Ok(String::from_utf8_lossy_owned(xml.into_inner()) + "\n")
+}
+
+fn write_case(xml: &mut Xml, suite: &str, case: &Case) -> io::Result<()> {
+    let test = test_case(xml, suite, &case.name);
+    let (element, kind, message, detail) = match &case.outcome {
+        Outcome::Passed => return test.write_empty().map(drop),
+        Outcome::Failed { message, detail } => ("failure", "invalid", message, Some(detail)),
+        Outcome::Inconclusive { message } => ("error", "inconclusive", message, None),
+    };
+    test.write_inner_content(|xml| {
+        let problem = xml
+            .create_element(element)
+            .with_attributes([("message", &*legal(message)), ("type", kind)]);
+        match detail {
+            Some(detail) => problem.write_text_content(BytesText::new(&legal(detail))),
+            None => problem.write_empty(),
         }
-        tests.add_test_case(test);
-    }
-    for Skipped { name, why } in skipped {
-        let mut status = TestCaseStatus::skipped();
-        status.set_message(why.as_str());
-        let mut test = TestCase::new(name.as_str(), status);
-        test.set_classname(suite);
-        tests.add_test_case(test);
-    }
-    let mut report = Report::new("redrill");
-    report.add_test_suite(tests);
-    Ok(report.to_string()?)
+        .map(drop)
+    })?;
+    Ok(())
+}
+
+fn write_skipped(xml: &mut Xml, suite: &str, skipped: &Skipped) -> io::Result<()> {
+    test_case(xml, suite, &skipped.name).write_inner_content(|xml| {
+        let reason = ("message", &*legal(&skipped.why));
+        xml.create_element("skipped")
+            .with_attribute(reason)
+            .write_empty()
+            .map(drop)
+    })?;
+    Ok(())
+}
+
+fn test_case<'a>(xml: &'a mut Xml, suite: &str, name: &str) -> ElementWriter<'a, Vec<u8>> {
+    xml.create_element("testcase")
+        .with_attributes([("name", &*legal(name)), ("classname", suite)])
+}
+
+/// XML has no way to write most control characters, and the output of a program can have colours.
+fn legal(text: &str) -> String {
+    let is_illegal = |letter: char| letter.is_control() && letter != '\n';
+    console::strip_ansi_codes(text).replace(is_illegal, "")
 }
 
 #[cfg(test)]
@@ -100,7 +142,6 @@ mod tests {
     fn written() -> String {
         let case = |name: &str, outcome| Case {
             name: name.to_owned(),
-            wall_time: None,
             outcome,
         };
         let failed = Outcome::Failed {
@@ -115,7 +156,7 @@ mod tests {
             case("seed 1", failed),
             case("seed 2", open),
         ];
-        report("kill-master", &cases).unwrap()
+        report_with_skipped("kill-master", &cases, &[]).unwrap()
     }
 
     #[test]

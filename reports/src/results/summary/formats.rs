@@ -35,19 +35,16 @@ impl Summary {
         let of_seed = |seed: Option<u64>| failures.get(&seed).map_or(&[][..], Vec::as_slice);
         let seeds = self.seeds.iter().map(|seed| Case {
             name: format!("seed {seed}"),
-            wall_time: None,
             outcome: outcome_of(of_seed(Some(*seed))),
         });
         let limits = self.all_expectations();
         let expectations = limits.iter().map(|expectation| Case {
             // A history of results needs the same name in each run, so it has no measured value.
             name: expectation.text.clone(),
-            wall_time: None,
             outcome: self.outcome_of_expectation(expectation),
         });
         let interruption = self.interruption().map(|message| Case {
             name: "all seeds run".to_owned(),
-            wall_time: None,
             outcome: Outcome::Inconclusive { message },
         });
         let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
