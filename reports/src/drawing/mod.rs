@@ -7,6 +7,7 @@
 #[cfg(test)]
 pub(crate) mod checks;
 pub(crate) mod font;
+mod glyphs;
 mod hatch;
 pub(crate) mod labels;
 #[doc(hidden)]

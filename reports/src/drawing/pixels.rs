@@ -1,10 +1,8 @@
 //! Paints a sheet as pixels.
 
-use tiny_skia::{
-    FillRule, LineJoin, Paint, Path, PathBuilder, Pixmap, PremultipliedColorU8, Stroke, Transform,
-};
+use tiny_skia::{FillRule, LineJoin, Paint, Path, PathBuilder, Pixmap, Stroke, Transform};
 
-use super::font;
+use super::glyphs;
 use super::hatch;
 use super::sheet::{Item, Label, Rect, Sheet};
 use crate::drawing::theme::Colour;
@@ -123,22 +121,15 @@ impl Canvas {
 
     fn text(&mut self, label: &Label) {
         let style = label.style;
-        let at = (
-            label.bounds().left * self.density,
-            label.at.1 * self.density,
+        let Some(outline) = glyphs::outline(&label.text, style.size, style.weight) else {
+            return;
+        };
+        let place = Transform::from_translate(label.bounds().left as f32, label.at.1 as f32);
+        self.fill(
+            outline.transform(place.pre_scale(1.0, -1.0)),
+            style.colour,
+            1.0,
         );
-        let size = style.size * self.density;
-        let (width, height) = (self.pixmap.width(), self.pixmap.height());
-        let pixels = self.pixmap.pixels_mut();
-        font::draw(&label.text, size, style.weight, at, |x, y, coverage| {
-            let (Ok(x), Ok(y)) = (u32::try_from(x), u32::try_from(y)) else {
-                return;
-            };
-            if x < width && y < height {
-                let pixel = &mut pixels[y as usize * width as usize + x as usize];
-                *pixel = blend(*pixel, style.colour, coverage);
-            }
-        });
     }
 
     fn scale(&self) -> Transform {
@@ -164,18 +155,4 @@ fn path(points: &[(f64, f64)], closed: bool) -> Option<Path> {
         path.close();
     }
     path.finish()
-}
-
-/// Mixes a colour into an opaque pixel. `share` lies between 0 and 1.
-fn blend(below: PremultipliedColorU8, colour: Colour, share: f64) -> PremultipliedColorU8 {
-    let mix = |below: u8, above: u8| {
-        (f64::from(below) + (f64::from(above) - f64::from(below)) * share).round() as u8
-    };
-    PremultipliedColorU8::from_rgba(
-        mix(below.red(), colour.0),
-        mix(below.green(), colour.1),
-        mix(below.blue(), colour.2),
-        u8::MAX,
-    )
-    .unwrap_or(below)
 }
