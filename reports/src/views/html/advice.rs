@@ -1,11 +1,11 @@
 //! Advice on a page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::diagnostics::RealNames;
 use crate::results::advice::{Advice, HOW_TO_RUN};
 
-pub(super) fn advice(advice: &Advice) -> Markup {
+pub(super) fn advice(advice: &Advice) -> Html {
     html! {
         div.advice {
             p { b { (advice.title) "." } }
@@ -16,7 +16,7 @@ pub(super) fn advice(advice: &Advice) -> Markup {
 }
 
 /// The commands that ended a dead end, if some did.
-pub(super) fn repair(repair: Option<&Advice>) -> Markup {
+pub(super) fn repair(repair: Option<&Advice>) -> Html {
     html! {
         @if let Some(repair) = repair {
             h2 { "Repair" }

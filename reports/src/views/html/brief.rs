@@ -1,6 +1,6 @@
 //! `report.html` of a search or a tuning: the answer, one chart and the tables, in a single file that works offline.
 
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use super::sections::{Column, table};
 use super::sweep::{CHARTS, POLICY, figure};
@@ -58,7 +58,7 @@ pub fn brief_report(brief: &Brief, charted: Charted<'_>, command: &str, file: &s
 }
 
 impl Block {
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         match self {
             Self::Sentences(sentences) => html! { @for text in sentences { p.words { (text) } } },
             Self::Commands(commands) => html! {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
@@ -211,7 +211,7 @@ impl Data {
     /// The data and the script that draws it. Characters that could end a `<script>` element are
     /// escaped, and so are the line separators U+2028 and U+2029, which old browsers reject in
     /// scripts.
-    pub(super) fn scripts(&self) -> Markup {
+    pub(super) fn scripts(&self) -> Html {
         let json = self
             .json()
             .replace('<', "\\u003c")
@@ -220,8 +220,8 @@ impl Data {
             .replace('\u{2028}', "\\u2028")
             .replace('\u{2029}', "\\u2029");
         html! {
-            script #run type="application/json" { (PreEscaped(json)) }
-            script { (PreEscaped(super::script::of_report())) }
+            script #run type="application/json" { (Html::from_already_escaped(json)) }
+            script { (Html::from_already_escaped(super::script::of_report())) }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! An answer on a page. The page puts its picture between [`headline`] and [`problems`].
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::sections::{Column, table};
 use crate::diagnostics::{
@@ -8,7 +8,7 @@ use crate::diagnostics::{
 };
 use crate::text::table::Side;
 
-pub(super) fn headline(answer: &Answer) -> Markup {
+pub(super) fn headline(answer: &Answer) -> Html {
     let is_alarm = answer.problems().next().is_some();
     let class = if is_alarm { "invalid" } else { "" };
     super::lead::headline(
@@ -20,7 +20,7 @@ pub(super) fn headline(answer: &Answer) -> Markup {
 }
 
 /// With the warnings.
-pub(super) fn problems(answer: &Answer) -> Markup {
+pub(super) fn problems(answer: &Answer) -> Html {
     html! {
         @for found in answer.problems().chain(answer.with_severity(Severity::Warning)) {
             (diagnostic(found, None, &answer.names))
@@ -29,7 +29,7 @@ pub(super) fn problems(answer: &Answer) -> Markup {
 }
 
 /// With the notes.
-pub(super) fn questions(answer: &Answer) -> Markup {
+pub(super) fn questions(answer: &Answer) -> Html {
     let questions: Vec<_> = answer.with_severity(Severity::Question).collect();
     let notes: Vec<_> = answer.with_severity(Severity::Note).collect();
     let inquiry = answer.best_inquiry().filter(|(_, count)| *count > 1);
@@ -43,7 +43,7 @@ pub(super) fn questions(answer: &Answer) -> Markup {
 }
 
 /// The `shared` step is shown elsewhere.
-fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNames) -> Markup {
+fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNames) -> Html {
     let severity = diagnostic.severity;
     html! {
         article.diagnostic.alarm[severity.is_problem()] {
@@ -67,7 +67,7 @@ fn diagnostic(diagnostic: &Diagnostic, shared: Option<&NextStep>, names: &RealNa
     }
 }
 
-fn way(steps: &[NextStep], names: &RealNames) -> Markup {
+fn way(steps: &[NextStep], names: &RealNames) -> Html {
     let (own, others) = NextStep::split_way(steps);
     html! {
         @for (number, next) in (1..).zip(own) { (step(&format!("{number}."), next, names)) }
@@ -75,7 +75,7 @@ fn way(steps: &[NextStep], names: &RealNames) -> Markup {
     }
 }
 
-fn copies(rows: &[CopyRow], names: &RealNames) -> Markup {
+fn copies(rows: &[CopyRow], names: &RealNames) -> Html {
     let cells = CopyTable::new(&rows.iter().collect::<Vec<_>>(), names);
     let columns = cells.columns.iter().map(|(title, side)| match side {
         Side::Left => Column::Words(title),
@@ -94,7 +94,7 @@ fn copies(rows: &[CopyRow], names: &RealNames) -> Markup {
     table(&columns, &rows)
 }
 
-pub(super) fn step(label: &str, step: &NextStep, names: &RealNames) -> Markup {
+pub(super) fn step(label: &str, step: &NextStep, names: &RealNames) -> Html {
     html! {
         div.next {
             p { b { (label) } " " (step.sentence().shown(names)) }
@@ -108,11 +108,11 @@ pub(super) fn step(label: &str, step: &NextStep, names: &RealNames) -> Markup {
     }
 }
 
-fn cautions(cautions: &[Sentence], names: &RealNames) -> Markup {
+fn cautions(cautions: &[Sentence], names: &RealNames) -> Html {
     html! { @for caution in cautions { p.caution { b { "Caution: " } (caution.shown(names)) } } }
 }
 
-fn details(summary: &str, details: &[Sentence], names: &RealNames) -> Markup {
+fn details(summary: &str, details: &[Sentence], names: &RealNames) -> Html {
     html! {
         @if !details.is_empty() {
             details { summary { (summary) } @for sentences in details { p { (sentences.shown(names)) } } }

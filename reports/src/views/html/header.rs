@@ -1,13 +1,13 @@
 //! The line at the top of all pages.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// For a page without a script.
-pub(super) fn plain(title: &str, question: Option<&str>) -> Markup {
+pub(super) fn plain(title: &str, question: Option<&str>) -> Html {
     with_controls(title, question, &html! {})
 }
 
-pub(super) fn of_run(title: &str, question: Option<&str>) -> Markup {
+pub(super) fn of_run(title: &str, question: Option<&str>) -> Html {
     with_controls(
         title,
         question,
@@ -15,7 +15,7 @@ pub(super) fn of_run(title: &str, question: Option<&str>) -> Markup {
     )
 }
 
-pub(super) fn with_controls(title: &str, question: Option<&str>, controls: &Markup) -> Markup {
+pub(super) fn with_controls(title: &str, question: Option<&str>, controls: &Html) -> Html {
     html! {
         header.page {
             b.brand { "redrill" }

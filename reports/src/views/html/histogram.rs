@@ -1,6 +1,6 @@
 //! The distribution of a measure over many runs, as bars that adapt to the width of the page.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_sim::scenario::{AnyMeasure, Statistic, Unit};
 
 use super::sections::outcome_words;
@@ -35,7 +35,7 @@ pub(super) fn histogram(
     measure: AnyMeasure,
     runs: &[&Measures],
     expectations: &[EvaluatedExpectation<AnyMeasure>],
-) -> Option<Markup> {
+) -> Option<Html> {
     let expected = || expectations.iter().filter(|it| it.measure == measure);
     let limit = expected().next().map_or("", |limit| &limit.text);
     let values: Vec<Value> = runs
@@ -100,7 +100,7 @@ fn bars(scale: &Scale, values: &[Value]) -> Vec<Option<Bar>> {
 }
 
 /// One bar. The part above the line stands for outages that had not ended when the drill did.
-fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Markup {
+fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Html {
     let share = |count: u32| f64::from(count) / tallest * 100.0;
     let height = share(bar.count).max(MIN_HEIGHT);
     let open = height * f64::from(bar.at_least) / f64::from(bar.count);
@@ -126,7 +126,7 @@ fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Markup {
 
 /// The values below the bars. Each label is moved to the left by its position, so that none leaves
 /// the page.
-fn axis(scale: &Scale, measure: AnyMeasure) -> Markup {
+fn axis(scale: &Scale, measure: AnyMeasure) -> Html {
     let mut labels: Vec<(f64, String)> = Vec::new();
     let is_count = measure.unit() == Unit::Number;
     let ticks = scale.ticks(5.0).into_iter();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
@@ -200,7 +200,7 @@ pub fn incident_page(
     super::page(title, &[STYLE, stage::STYLE].concat(), &body)
 }
 
-fn from_logs(incident: &IncidentReport<'_>, details: &IncidentDetails<'_>) -> Markup {
+fn from_logs(incident: &IncidentReport<'_>, details: &IncidentDetails<'_>) -> Html {
     let places: BTreeSet<&str> = incident
         .lines
         .iter()
@@ -258,7 +258,7 @@ tr:target { background: var(--band); }
 /// A statement with more lines shows the first ones.
 const MAX_PLACES: usize = 6;
 
-fn comparison(comparison: &Comparison) -> Markup {
+fn comparison(comparison: &Comparison) -> Html {
     let class = |row: &ComparedRow| match row.agrees {
         Some(true) => "state valid",
         Some(false) => "state invalid",
@@ -284,7 +284,7 @@ fn comparison(comparison: &Comparison) -> Markup {
     }
 }
 
-fn timeline(timeline: &Timeline, answer: &Answer) -> Markup {
+fn timeline(timeline: &Timeline, answer: &Answer) -> Html {
     let is_marked = |lane: &Lane| {
         let mut nodes = answer.problems().flat_map(|problem| &problem.nodes);
         nodes.any(|node| node.shown(&answer.names) == lane.name)
@@ -322,7 +322,7 @@ fn timeline(timeline: &Timeline, answer: &Answer) -> Markup {
 }
 
 /// `places` are those of the lines in the page. They become links.
-fn statements(places: &BTreeSet<&str>, id: &str, title: &str, statements: &[Statement]) -> Markup {
+fn statements(places: &BTreeSet<&str>, id: &str, title: &str, statements: &[Statement]) -> Html {
     let link = |place: &String| match places.contains(place.as_str()) {
         true => html! { a href=(format!("#{}", anchor(place))) { (place) } " " },
         false => html! { span { (place) } " " },
@@ -351,7 +351,7 @@ fn statements(places: &BTreeSet<&str>, id: &str, title: &str, statements: &[Stat
     }
 }
 
-fn list(id: &str, title: &str, texts: &[String]) -> Markup {
+fn list(id: &str, title: &str, texts: &[String]) -> Html {
     html! {
         @if !texts.is_empty() {
             section aria-labelledby=(id) {
@@ -362,7 +362,7 @@ fn list(id: &str, title: &str, texts: &[String]) -> Markup {
     }
 }
 
-fn log(lines: &[LogLine]) -> Markup {
+fn log(lines: &[LogLine]) -> Html {
     html! {
         section aria-labelledby="log" {
             h2 #log { "Log lines" }

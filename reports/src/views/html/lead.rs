@@ -1,12 +1,12 @@
 //! The headline above the first picture of a page, and the answers below it.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::results::lead::Lead;
 use crate::results::summary::{Answer, Assessment, DrillOutcome, Label};
 use crate::results::words::{Said, paragraph};
 
-pub(super) fn lead(lead: &Lead) -> Markup {
+pub(super) fn lead(lead: &Lead) -> Html {
     let rows = [
         ("Writes stop", lead.writes_stopped.clone()),
         ("Data lost", lead.data_lost.clone()),
@@ -16,15 +16,15 @@ pub(super) fn lead(lead: &Lead) -> Markup {
 }
 
 /// The line above the picture. `class` is the colour of the verdict.
-pub(super) fn headline(verdict: &str, class: &str, title: &str, basis: &Markup) -> Markup {
+pub(super) fn headline(verdict: &str, class: &str, title: &str, basis: &Html) -> Html {
     with_badge(&badge(verdict, class), title, basis)
 }
 
-fn badge(verdict: &str, class: &str) -> Markup {
+fn badge(verdict: &str, class: &str) -> Html {
     html! { span class={ "badge " (class) } { (verdict) } " " }
 }
 
-fn with_badge(badge: &Markup, title: &str, basis: &Markup) -> Markup {
+fn with_badge(badge: &Html, title: &str, basis: &Html) -> Html {
     html! {
         section.answer aria-label="The answer" {
             p.headline { (badge) (with_code(title)) }
@@ -34,7 +34,7 @@ fn with_badge(badge: &Markup, title: &str, basis: &Markup) -> Markup {
 }
 
 /// Empty if the drill passes only because it expects nothing.
-pub(super) fn verdict_badge(answer: &Answer) -> Markup {
+pub(super) fn verdict_badge(answer: &Answer) -> Html {
     let (class, ..) = super::outcome_words(answer.outcome);
     match (
         answer.outcome == DrillOutcome::Pass,
@@ -53,7 +53,7 @@ pub(super) fn failure(answer: &Answer) -> Option<&Said> {
     (answer.outcome != DrillOutcome::Pass && !answer.gist.contains(first)).then_some(first)
 }
 
-pub(super) fn headline_of_runs(answer: &Answer, basis: &Markup) -> Markup {
+pub(super) fn headline_of_runs(answer: &Answer, basis: &Html) -> Html {
     let rest = answer
         .lead
         .iter()
@@ -66,7 +66,7 @@ pub(super) fn headline_of_runs(answer: &Answer, basis: &Markup) -> Markup {
 }
 
 /// Our sentences have backticks around keys and commands.
-pub(super) fn with_code(text: &str) -> Markup {
+pub(super) fn with_code(text: &str) -> Html {
     let is_paired = text.matches('`').count().is_multiple_of(2);
     html! {
         @if is_paired {
@@ -78,7 +78,7 @@ pub(super) fn with_code(text: &str) -> Markup {
 }
 
 /// `facts` says what was simulated.
-pub(super) fn of_runs(assessment: &Assessment<'_>, answer: &Answer, facts: &str) -> Markup {
+pub(super) fn of_runs(assessment: &Assessment<'_>, answer: &Answer, facts: &str) -> Html {
     html! {
         section.lead aria-label="The results" {
             (program(answer))
@@ -92,12 +92,12 @@ pub(super) fn of_runs(assessment: &Assessment<'_>, answer: &Answer, facts: &str)
 }
 
 /// Only the three answers, for a page that has little room.
-pub(super) fn answers(assessment: &Assessment<'_>, answer: &Answer) -> Markup {
+pub(super) fn answers(assessment: &Assessment<'_>, answer: &Answer) -> Html {
     html! { section.lead aria-label="The results" { (program(answer)) dl { (terms(&assessment.answers())) } } }
 }
 
 /// The page has the commands and the paths elsewhere.
-pub(super) fn rows(answer: &Answer) -> Markup {
+pub(super) fn rows(answer: &Answer) -> Html {
     let rows = answer.rows.iter().filter(|row| row.label <= Label::ToDo);
     html! {
         @for row in rows {
@@ -106,11 +106,11 @@ pub(super) fn rows(answer: &Answer) -> Markup {
     }
 }
 
-fn terms(rows: &[(&str, String)]) -> Markup {
+fn terms(rows: &[(&str, String)]) -> Html {
     html! { @for (question, answer) in rows { div { dt { (question) } dd { (answer) } } } }
 }
 
-fn program(answer: &Answer) -> Markup {
+fn program(answer: &Answer) -> Html {
     html! {
         @if let Some(said) = &answer.program {
             p.headline.invalid[answer.outcome > DrillOutcome::Inconclusive] { (said.text) }
@@ -121,7 +121,7 @@ fn program(answer: &Answer) -> Markup {
     }
 }
 
-fn section(head: &Markup, rows: &[(&str, String)], to_do: &str, basis: &str) -> Markup {
+fn section(head: &Html, rows: &[(&str, String)], to_do: &str, basis: &str) -> Html {
     html! {
         section.lead aria-label="The results" {
             (head)

@@ -26,7 +26,7 @@ mod stage;
 mod stories;
 mod sweep;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::AnyMeasure;
@@ -92,7 +92,7 @@ impl RunReport<'_> {
 
 /// The `<head>` of a page. `policy` is its Content-Security-Policy; `styles` is added to the common
 /// style sheet.
-fn head(title: &str, policy: &str, styles: &str) -> Markup {
+fn head(title: &str, policy: &str, styles: &str) -> Html {
     html! {
         head {
             meta charset="utf-8";
@@ -100,12 +100,12 @@ fn head(title: &str, policy: &str, styles: &str) -> Markup {
             meta http-equiv="Content-Security-Policy" content=(policy);
             meta name="referrer" content="no-referrer";
             title { (title) " · redrill" }
-            style { (PreEscaped(STYLE)) (PreEscaped(styles)) }
+            style { (Html::from_already_escaped_const(STYLE)) (Html::from_already_escaped(styles.to_owned())) }
         }
     }
 }
 
-fn page(title: &str, styles: &str, body: &Markup) -> String {
+fn page(title: &str, styles: &str, body: &Html) -> String {
     let document = html! {
         (DOCTYPE)
         html lang="en" { (head(title, POLICY, styles)) body { (body) } }
@@ -180,7 +180,7 @@ const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
                       script-src 'unsafe-inline'; img-src data:; base-uri 'none'; \
                       form-action 'none'";
 
-fn opening(why: &Markup) -> Markup {
+fn opening(why: &Html) -> Html {
     html! {
         div.opening.bench {
             div.run { (run_view::picture()) }
@@ -191,16 +191,16 @@ fn opening(why: &Markup) -> Markup {
     }
 }
 
-fn details(model: &Model) -> Markup {
+fn details(model: &Model) -> Html {
     let still = timeline::svg_without_fonts(model, &timeline::Options::default());
     let below = html! {
         (sections::legend(model))
-        noscript { (PreEscaped(still.unwrap_or_default())) }
+        noscript { (Html::from_already_escaped(still.unwrap_or_default())) }
     };
     run_view::timeline(&model.header.drill, &below)
 }
 
-fn events_section(left_out: usize) -> Markup {
+fn events_section(left_out: usize) -> Html {
     let note = html! {
         @if left_out > 0 {
             p.note {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use litemap::LiteMap;
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_node::LogLevel;
 use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Outcome};
@@ -104,7 +104,7 @@ impl Observed {
         Some(self.names.get(usize::from(node?))?)
     }
 
-    fn errors(&self, past: &[Second]) -> Markup {
+    fn errors(&self, past: &[Second]) -> Html {
         let recent = &past[past.len().saturating_sub(RECENT)..];
         let mut errors = BTreeMap::new();
         for (error, count) in recent.iter().flat_map(|second| &second.failed) {

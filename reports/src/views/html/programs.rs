@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_sim::judge::programs::{Executed, Fate, fates};
 use redrill_sim::log::attempt::{End, Purpose};
 use tiny_sort::stable::sort_by_key;
@@ -28,7 +28,7 @@ struct Row<'a> {
     last_us: u64,
 }
 
-pub(super) fn section(model: &Model, run: &RunReport<'_>) -> Markup {
+pub(super) fn section(model: &Model, run: &RunReport<'_>) -> Html {
     if model.programs.is_empty() {
         return html! {};
     }
@@ -136,7 +136,7 @@ fn rows<'a>(fates: &'a [Fate<'a>], model: &Model) -> Vec<Row<'a>> {
     rows
 }
 
-fn row(row: &Row<'_>, model: &Model) -> Markup {
+fn row(row: &Row<'_>, model: &Model) -> Html {
     let (fate, attempt, header) = (row.first, row.first.attempt, &model.header);
     let program = header.clients.get(usize::from(attempt.client));
     let node = attempt

@@ -2,7 +2,7 @@
 //!
 //! `report.html` has them once. `redrill lab` has the same frames, and gets a [`LiveRun`] after each edit.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 
 use super::data::Data;
 use super::{RunReport, advice, lead, sections};
@@ -77,7 +77,7 @@ impl LiveRun {
                 && !Harm::is_any_in(std::slice::from_ref(summary)),
             answers: lead::answers(&assessment, &answer).into_string(),
             explanations: super::stories::of_run(&assessment, &answer, run).into_string(),
-            repair: repair.map(Markup::into_string),
+            repair: repair.map(Html::into_string),
             legend: sections::legend(&model).into_string(),
             data: Data::of(&model, run, &answer, Some(hosts)).json(),
         }
@@ -86,23 +86,27 @@ impl LiveRun {
     /// The header with some controls, and the empty frames of the picture, the timeline and the events.
     #[must_use]
     pub fn frames(controls: &str) -> [String; 4] {
-        let header = super::header::with_controls("lab", None, &PreEscaped(controls.to_owned()));
+        let header = super::header::with_controls(
+            "lab",
+            None,
+            &Html::from_already_escaped(controls.to_owned()),
+        );
         [
             header,
             picture(),
             timeline("the drill", &html! { div #legend {} }),
             events(&html! {}),
         ]
-        .map(Markup::into_string)
+        .map(Html::into_string)
     }
 }
 
-pub(super) fn picture() -> Markup {
+pub(super) fn picture() -> Html {
     html! {
         div.stage {
             div.picture #picture role="group" aria-label="The cluster at the present time" aria-describedby="caption" {
                 div.grid #grid {}
-                svg.links #links aria-hidden="true" { defs { (PreEscaped(ARROW)) } g.writes {} g.lines {} }
+                svg.links #links aria-hidden="true" { defs { (Html::from_already_escaped_const(ARROW)) } g.writes {} g.lines {} }
                 div #walls {}
             }
         }
@@ -135,7 +139,7 @@ pub(super) fn picture() -> Markup {
 }
 
 /// `below` follows the plot.
-pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
+pub(super) fn timeline(drill: &str, below: &Html) -> Html {
     html! {
         section aria-labelledby="timeline" {
             h2 #timeline { "Nodes and clients" }
@@ -153,7 +157,7 @@ pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
                 svg.main #main tabindex="0" role="application"
                     aria-label=(format!("Timeline of {drill}"))
                     aria-describedby="how" {
-                    defs { (PreEscaped(PATTERNS)) }
+                    defs { (Html::from_already_escaped_const(PATTERNS)) }
                     g #paint {}
                     line.playhead #playhead y1="0" y2="100%" {}
                 }
@@ -171,7 +175,7 @@ pub(super) fn timeline(drill: &str, below: &Markup) -> Markup {
     }
 }
 
-pub(super) fn events(below: &Markup) -> Markup {
+pub(super) fn events(below: &Html) -> Html {
     html! {
         section aria-labelledby="events" {
             h2 #events { "Events" }

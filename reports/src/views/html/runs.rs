@@ -1,7 +1,7 @@
 //! `report.html` of many seeds: what failed, the distribution of every expected measure, and the worst
 //! seed with its timeline.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_sim::checkers::Verdict;
 use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
 use redrill_sim::scenario::{AnyMeasure, Unit};
@@ -80,7 +80,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
 }
 
 /// Of the seed in the picture.
-fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Markup) {
+fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Html) {
     let own = summary
         .runs
         .iter()
@@ -111,7 +111,7 @@ fn facts(summary: &Summary) -> String {
 }
 
 /// What happened, the verdict over all seeds, and the number of runs with each verdict.
-fn verdicts(summary: &Summary) -> Markup {
+fn verdicts(summary: &Summary) -> Html {
     let (class, sign, words) = outcome_words(summary.outcome);
     let failed = summary.failed_seeds().len() as u64;
     let runs = summary.runs.len() as u64;
@@ -152,7 +152,7 @@ fn verdicts(summary: &Summary) -> Markup {
 }
 
 /// The seeds that failed, worst first, with links to their reports.
-fn failed_seeds(summary: &Summary) -> Markup {
+fn failed_seeds(summary: &Summary) -> Html {
     let failed = summary.failures_by_seed();
     if failed.is_empty() {
         return html! {};
@@ -179,7 +179,7 @@ fn failed_seeds(summary: &Summary) -> Markup {
 }
 
 /// Only `drawn` seeds have a report of their own.
-fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Markup {
+fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Html {
     let columns = ["Seed", "What failed", "Repeat it with"].map(Column::Words);
     let seed_link = |seed: &Option<u64>| match seed {
         Some(seed) if !drawn.contains(seed) => html! { "seed " (seed) },
@@ -203,7 +203,7 @@ fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Mar
 }
 
 /// The distribution of every measure in `[expect]`.
-fn distributions(summary: &Summary) -> Markup {
+fn distributions(summary: &Summary) -> Html {
     let mut shown: Vec<AnyMeasure> = Vec::new();
     let runs = summary.measures();
     let (with_subject, limits): (Vec<_>, Vec<_>) =
@@ -238,7 +238,7 @@ fn distributions(summary: &Summary) -> Markup {
     }
 }
 
-fn basis(report: &RunsReport<'_>) -> Markup {
+fn basis(report: &RunsReport<'_>) -> Html {
     let summary = report.summary;
     html! {
         "This is a simulation of " (summary.engine) " with " (counted(summary.runs.len() as u64, "seed")) "."
@@ -249,7 +249,7 @@ fn basis(report: &RunsReport<'_>) -> Markup {
     }
 }
 
-fn all_measures(summary: &Summary) -> Markup {
+fn all_measures(summary: &Summary) -> Html {
     let columns = ["Values", "Minimum", "Median", "p95", "p99", "Maximum"];
     let mut titles = vec![Column::Words("Measure")];
     titles.extend(columns.map(Column::Number));

@@ -1,6 +1,6 @@
 //! The texts and tables of a run's report.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult};
 use redrill_sim::log::hidden_event::StepNumbers;
@@ -25,7 +25,7 @@ const MAX_CARDS: usize = 8;
 const MAX_LOST: usize = 200;
 
 /// The command that reproduces the runs.
-pub(super) fn command(command: &str) -> Markup {
+pub(super) fn command(command: &str) -> Html {
     html! {
         div.command {
             code #again { (command) }
@@ -35,7 +35,7 @@ pub(super) fn command(command: &str) -> Markup {
 }
 
 /// The verdict, the phases of each failover, and the effects on clients.
-pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessment<'_>) -> Markup {
+pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessment<'_>) -> Html {
     let (class, sign, words) = super::outcome_words(assessment.outcome());
     let ledger = &run.findings.ledger;
     html! {
@@ -84,7 +84,7 @@ pub(super) enum Column<'a> {
 }
 
 /// A table that can be scrolled horizontally if the page is too narrow.
-pub(super) fn table(columns: &[Column<'_>], rows: &Markup) -> Markup {
+pub(super) fn table(columns: &[Column<'_>], rows: &Html) -> Html {
     html! {
         div.scroll {
             table {
@@ -96,7 +96,7 @@ pub(super) fn table(columns: &[Column<'_>], rows: &Markup) -> Markup {
 }
 
 /// The titles of a table.
-pub(super) fn table_head(columns: &[Column<'_>]) -> Markup {
+pub(super) fn table_head(columns: &[Column<'_>]) -> Html {
     html! {
         thead {
             tr {
@@ -111,7 +111,7 @@ pub(super) fn table_head(columns: &[Column<'_>]) -> Markup {
     }
 }
 
-pub(super) fn card(name: &str, value: &str, more: &str) -> Markup {
+pub(super) fn card(name: &str, value: &str, more: &str) -> Html {
     html! {
         div.card {
             div.name { (name) }
@@ -121,7 +121,7 @@ pub(super) fn card(name: &str, value: &str, more: &str) -> Markup {
     }
 }
 
-fn failover_card(model: &Model, failover: &Failover) -> Markup {
+fn failover_card(model: &Model, failover: &Failover) -> Html {
     let name = |node: NodeNumber| model.header.nodes[usize::from(node)].name.as_str();
     let measured = &failover.measured;
     let asked = measured.how != FailoverHow::Automatic;
@@ -167,7 +167,7 @@ fn failover_card(model: &Model, failover: &Failover) -> Markup {
 }
 
 /// The result of every invariant.
-pub(super) fn rules(model: &Model, run: &RunReport<'_>) -> Markup {
+pub(super) fn rules(model: &Model, run: &RunReport<'_>) -> Html {
     html! {
         section aria-labelledby="invariants" {
             h2 #invariants { "Invariants" }
@@ -189,7 +189,7 @@ pub(super) fn rules(model: &Model, run: &RunReport<'_>) -> Markup {
     }
 }
 
-fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
+fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Html {
     const MAX: usize = 20;
     let broken: Vec<(u64, &str)> = run
         .findings
@@ -237,7 +237,7 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Markup {
     }
 }
 
-fn expectations_card(run: &RunReport<'_>) -> Markup {
+fn expectations_card(run: &RunReport<'_>) -> Html {
     let limits = run.all_expectations();
     let outcomes = || {
         let whole = limits.iter().map(|expectation| expectation.outcome);
@@ -269,7 +269,7 @@ pub(super) const fn outcome_words(
 }
 
 /// The expected and the measured values.
-pub(super) fn expectations(run: &RunReport<'_>) -> Markup {
+pub(super) fn expectations(run: &RunReport<'_>) -> Html {
     if run.all_expectations().is_empty() && run.steps.is_empty() {
         return html! {};
     }
@@ -328,7 +328,7 @@ fn lost(run: &RunReport<'_>) -> Value {
 }
 
 /// Definitions and values of the measures.
-pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Markup {
+pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Html {
     let measures = run.measures;
     let operations = &measures.operations;
     let per_run = AnyMeasure::ALL
@@ -384,7 +384,7 @@ pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Markup {
 }
 
 /// The lost writes and their causes.
-pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
+pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Html {
     let ledger = &run.findings.ledger;
     html! {
         section aria-labelledby="losses" {
@@ -423,7 +423,7 @@ pub(super) fn losses(model: &Model, run: &RunReport<'_>) -> Markup {
     }
 }
 
-fn lost_writes(model: &Model, lost: &[LostWrite]) -> Markup {
+fn lost_writes(model: &Model, lost: &[LostWrite]) -> Html {
     let name = |node: Option<NodeNumber>| {
         node.and_then(|node| model.header.nodes.get(usize::from(node)))
             .map_or("?", |node| node.name.as_str())
@@ -454,7 +454,7 @@ fn lost_writes(model: &Model, lost: &[LostWrite]) -> Markup {
 }
 
 /// The nodes and the configuration of the run.
-pub(super) fn configuration(model: &Model) -> Markup {
+pub(super) fn configuration(model: &Model) -> Html {
     let header = &model.header;
     let ranges = |slots: &[SlotRange]| -> String {
         slots
@@ -496,7 +496,7 @@ pub(super) fn configuration(model: &Model) -> Markup {
 }
 
 /// The legend of the timeline.
-pub(super) fn legend(model: &Model) -> Markup {
+pub(super) fn legend(model: &Model) -> Html {
     let happened = |kind| model.important_events().any(|event| event.kind == kind);
     let partly = model.has_problem(Problem::PartlyIsolated);
     html! {
@@ -527,7 +527,7 @@ pub(super) fn legend(model: &Model) -> Markup {
     }
 }
 
-fn bar(fill: &str, hatch: Option<&str>, height: u32, words: &str) -> Markup {
+fn bar(fill: &str, hatch: Option<&str>, height: u32, words: &str) -> Html {
     let top = (16 - height) / 2;
     html! {
         span {
@@ -544,7 +544,7 @@ fn bar(fill: &str, hatch: Option<&str>, height: u32, words: &str) -> Markup {
 }
 
 /// The marker of an event. `report.js` draws the same shapes.
-fn marker(kind: EventKind) -> Markup {
+fn marker(kind: EventKind) -> Html {
     let (shape, colour) = mark(kind);
     let ink = colour == INK;
     let fill = if ink {
@@ -585,7 +585,7 @@ fn marker(kind: EventKind) -> Markup {
     };
     html! {
         svg width="17" height="17" viewBox="-8.5 -8.5 17 17" aria-hidden="true" {
-            (PreEscaped(body))
+            (Html::from_already_escaped(body))
         }
     }
 }

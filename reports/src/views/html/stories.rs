@@ -1,6 +1,6 @@
 //! The stories of a page. Beside the picture, their events set its time.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{RunReport, lead};
 use crate::results::measures::Story;
@@ -20,7 +20,7 @@ pub(super) fn key(story: &Story) -> String {
 }
 
 /// The caller's explanations can have more than the assessment, such as the assumptions of a drill.
-pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunReport<'_>) -> Markup {
+pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunReport<'_>) -> Html {
     let known = assessment.explanations();
     let further = run
         .explanations
@@ -49,7 +49,7 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
     }
 }
 
-pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Markup {
+pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Html {
     let lines = assessment.explanations();
     html! {
         @if !lines.is_empty() {
@@ -60,6 +60,6 @@ pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Markup {
 }
 
 /// A click shows the cluster at `done_ms`.
-fn event(at_ms: f64, done_ms: f64, text: &str) -> Markup {
+fn event(at_ms: f64, done_ms: f64, text: &str) -> Html {
     html! { li { button type="button" data-ms=(done_ms) { span.at { (clock(at_ms)) } " " span { (lead::with_code(text)) } } } }
 }

@@ -1,7 +1,7 @@
 //! `report.html` of a sweep: the advice, the charts and the tables in a single file that works
 //! offline.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 use tiny_sort::stable::sort_by_key;
 
 use super::sections::{Column, table};
@@ -69,7 +69,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
     .into_string()
 }
 
-fn headline(sweep: &Sweep, is_alarm: bool) -> Markup {
+fn headline(sweep: &Sweep, is_alarm: bool) -> Html {
     let Title { verdict, words } = Title::of(sweep);
     let class = if is_alarm { "invalid" } else { "" };
     let basis =
@@ -109,13 +109,13 @@ section[aria-labelledby=configurations] p.words { font-size: 13px; margin: 2px 0
 ";
 
 /// All variants of a chart, with their CSS classes.
-pub(super) fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Markup {
+pub(super) fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Html {
     html! {
         figure.sweep {
             @for (class, charts) in variants {
                 @if let Some(chart) = charts.get(number) {
                     // Writing SVG to memory cannot fail.
-                    div class=(class) { (PreEscaped(chart.svg_without_fonts().unwrap_or_default())) }
+                    div class=(class) { (Html::from_already_escaped(chart.svg_without_fonts().unwrap_or_default())) }
                 }
             }
         }
@@ -123,7 +123,7 @@ pub(super) fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Markup {
 }
 
 impl Section {
-    fn markup(&self) -> Markup {
+    fn markup(&self) -> Html {
         let title = match self.title.as_str() {
             "" => "Notes",
             title => title,
@@ -149,7 +149,7 @@ impl Section {
     }
 }
 
-fn as_table(titles: &[String], rows: &[Vec<String>]) -> Markup {
+fn as_table(titles: &[String], rows: &[Vec<String>]) -> Html {
     let columns: Vec<Column<'_>> = titles.iter().map(|title| Column::Number(title)).collect();
     table(
         &columns,

@@ -2,7 +2,7 @@
 
 mod plan;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::advice::advice;
 use super::stage::{self, still};
@@ -51,16 +51,16 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
     super::page("Rehearsal", &[STYLE, stage::STYLE].concat(), &body)
 }
 
-fn list(title: &str, items: impl Iterator<Item = Sentence>, names: &RealNames) -> Markup {
+fn list(title: &str, items: impl Iterator<Item = Sentence>, names: &RealNames) -> Html {
     let items = Vec::from_iter(items);
     html! { @if !items.is_empty() { h2 { (title) } ul { @for it in items { li { (it.shown(names)) } } } } }
 }
 
-fn all_advice(title: &str, all: Vec<Advice>) -> Markup {
+fn all_advice(title: &str, all: Vec<Advice>) -> Html {
     html! { @if !all.is_empty() { h2 { (title) } @for it in &all { (advice(it)) } } }
 }
 
-fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Markup {
+fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Html {
     html! {
         h2 { "The failures" }
         table.failures {
@@ -86,7 +86,7 @@ fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Markup {
     }
 }
 
-fn name(failure: &Rehearsed, names: &RealNames) -> Markup {
+fn name(failure: &Rehearsed, names: &RealNames) -> Html {
     let more = failure.alike.len().saturating_sub(MOST_ALIKE);
     html! {
         th scope="row" {
@@ -105,7 +105,7 @@ fn name(failure: &Rehearsed, names: &RealNames) -> Markup {
     }
 }
 
-fn cells(runs: Option<&Runs>, is_planned: bool) -> Markup {
+fn cells(runs: Option<&Runs>, is_planned: bool) -> Html {
     let titles = if is_planned {
         ["with the plan: writes stop", "with the plan: lost"]
     } else {
@@ -128,7 +128,7 @@ fn cells(runs: Option<&Runs>, is_planned: bool) -> Markup {
     }
 }
 
-fn details(name: &Sentence, runs: &Runs, names: &RealNames) -> Markup {
+fn details(name: &Sentence, runs: &Runs, names: &RealNames) -> Html {
     html! {
         details {
             summary { (name.shown(names)) }

@@ -1,13 +1,13 @@
 //! The plan on the page of a rehearsal.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::diagnostics::{RealNames, Sentence};
 use crate::experiments::rehearsal::plan::HOW_TO_APPLY;
 use crate::experiments::rehearsal::{Plan, Rehearsal, Risk};
 use crate::results::advice::Advice;
 
-pub(super) fn section(rehearsal: &Rehearsal, plan: &Plan) -> Markup {
+pub(super) fn section(rehearsal: &Rehearsal, plan: &Plan) -> Html {
     let names = &rehearsal.real_names;
     html! {
         h2 { "The plan" }
@@ -20,7 +20,7 @@ pub(super) fn section(rehearsal: &Rehearsal, plan: &Plan) -> Markup {
     }
 }
 
-fn change(advice: &Advice, risk: Option<&Risk>, names: &RealNames) -> Markup {
+fn change(advice: &Advice, risk: Option<&Risk>, names: &RealNames) -> Html {
     html! {
         div.advice {
             p { b { (advice.title) "." } }

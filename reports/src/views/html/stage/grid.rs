@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// With more hosts, the columns are zones.
 const MOST_HOSTS: usize = 4;
@@ -85,9 +85,9 @@ impl Grid {
     /// `head` gets a column, and `cell` a row and a column.
     pub(super) fn markup(
         &self,
-        head: &dyn Fn(usize) -> Markup,
-        cell: &dyn Fn(usize, usize) -> Markup,
-    ) -> Markup {
+        head: &dyn Fn(usize) -> Html,
+        cell: &dyn Fn(usize, usize) -> Html,
+    ) -> Html {
         html! {
             div.heads {
                 div.label {}

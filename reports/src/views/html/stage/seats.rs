@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 use redrill_sim::trace::{Header, NodeNumber};
 use rustc_hash::FxHashSet;
 
@@ -81,12 +81,12 @@ impl<'a> Seats<'a> {
         }
     }
 
-    pub(super) fn markup(&self) -> Markup {
+    pub(super) fn markup(&self) -> Html {
         self.grid
             .markup(&|column| self.head(column), &|_, _| html! {})
     }
 
-    fn head(&self, column: usize) -> Markup {
+    fn head(&self, column: usize) -> Html {
         let Self { header, grid, .. } = self;
         let zone = &grid.columns[column].zone;
         let nodes = |is_in: &dyn Fn(usize) -> bool| {
@@ -116,7 +116,7 @@ impl<'a> Seats<'a> {
         }
     }
 
-    fn group(&self, kind: &str, name: &str, nodes: &[usize], clients: &[usize]) -> Markup {
+    fn group(&self, kind: &str, name: &str, nodes: &[usize], clients: &[usize]) -> Html {
         let mut named = self.named_hosts.iter().copied().flatten().flatten();
         let is_address = kind == "host" && named.all(|host| host != name);
         let selector = if is_address {

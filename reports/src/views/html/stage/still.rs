@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::grid::{Grid, Place, Row};
 use crate::diagnostics::{Answer, RealNames};
@@ -19,7 +19,7 @@ struct Card<'a> {
 }
 
 /// The cluster as it is. The nodes of the problem in the headline are marked.
-pub(crate) fn with_problem(nodes: &[PlacedNode], answer: &Answer) -> Markup {
+pub(crate) fn with_problem(nodes: &[PlacedNode], answer: &Answer) -> Html {
     let marked = answer
         .problems()
         .next()
@@ -43,11 +43,7 @@ pub(crate) fn with_problem(nodes: &[PlacedNode], answer: &Answer) -> Markup {
     figure(title, &cards)
 }
 
-pub(crate) fn with_changes(
-    nodes: &[PlacedNode],
-    before: &[PlacedNode],
-    names: &RealNames,
-) -> Markup {
+pub(crate) fn with_changes(nodes: &[PlacedNode], before: &[PlacedNode], names: &RealNames) -> Html {
     let cards = nodes.iter().map(|node| {
         let change = match before.iter().find(|old| old.name == node.name) {
             None => Some("new"),
@@ -66,7 +62,7 @@ pub(crate) fn with_changes(
     figure("The cluster with the plan", &cards.collect::<Vec<_>>())
 }
 
-fn figure(title: &str, cards: &[Card<'_>]) -> Markup {
+fn figure(title: &str, cards: &[Card<'_>]) -> Html {
     let all: BTreeSet<_> = cards.iter().filter_map(|card| card.node.shard).collect();
     let notable = cards
         .iter()
@@ -120,7 +116,7 @@ impl Card<'_> {
         Some(self.node.host.as_ref()?.shown(self.names))
     }
 
-    fn markup(&self, column: &Place) -> Markup {
+    fn markup(&self, column: &Place) -> Html {
         let node = self.node;
         let name = self.names.of(&node.name);
         let (class, role) = match (node.shard, node.is_master) {
