@@ -41,9 +41,9 @@ impl Brief {
     #[must_use]
     pub fn text(&self, color: bool, details: bool) -> String {
         let colour = match self.outcome {
-            DrillOutcome::Pass => "1;32",
-            DrillOutcome::Inconclusive | DrillOutcome::ExpectationMissed => "1;33",
-            DrillOutcome::InvariantBroken => "1;31",
+            DrillOutcome::Pass => "green.bold",
+            DrillOutcome::Inconclusive | DrillOutcome::ExpectationMissed => "yellow.bold",
+            DrillOutcome::InvariantBroken => "red.bold",
         };
         let headline = wrapped(&printable(&self.headline), TERMINAL_WIDTH);
         let details = self.details.iter().filter(|_| details);

@@ -4,8 +4,9 @@ pub mod escape;
 pub mod junit;
 pub mod table;
 
-use console::measure_text_width;
+use console::Style;
 use redrill_sim::scenario::Unit;
+use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 
 /// Maximum width of text that is not adapted to the size of the terminal.
 pub const TERMINAL_WIDTH: usize = 80;
@@ -16,17 +17,15 @@ pub const TERMINAL_WIDTH: usize = 80;
 pub fn wrapped(line: &str, width: usize) -> String {
     let words = line.trim_start();
     let indent = &line[..line.len() - words.len()];
-    let mut lines: Vec<String> = Vec::new();
-    for word in words.split(' ') {
-        match lines.last_mut() {
-            Some(last) if measure_text_width(last) + 1 + measure_text_width(word) <= width => {
-                last.push(' ');
-                last.push_str(word);
-            }
-            Some(_) | None => lines.push(format!("{indent}{word}")),
-        }
-    }
-    lines.join("\n")
+    // Another crate of the user's build can change the defaults of textwrap by its features.
+    let options = Options::new(width)
+        .initial_indent(indent)
+        .subsequent_indent(indent)
+        .break_words(false)
+        .word_separator(WordSeparator::AsciiSpace)
+        .word_splitter(WordSplitter::NoHyphenation)
+        .wrap_algorithm(WrapAlgorithm::FirstFit);
+    textwrap::fill(words, options)
 }
 
 /// Whole lines for a terminal. The first begins with the label, and the others are indented as far.
@@ -185,13 +184,11 @@ pub fn counted(number: u64, noun: &str) -> String {
     format!("{} {noun}{plural}", grouped(number))
 }
 
-/// Puts a text into an ANSI colour, if colours are wanted.
+/// Puts a text into a style such as `red.bold`, if colours are wanted.
 #[must_use]
-pub fn paint(color: bool, code: &str, text: &str) -> String {
-    match color {
-        true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
-        false => text.to_owned(),
-    }
+pub fn paint(color: bool, style: &str, text: &str) -> String {
+    let style = Style::from_dotted_str(style).force_styling(color);
+    style.apply_to(text).to_string()
 }
 
 /// Groups digits by thousands: `12,345`.

@@ -15,10 +15,10 @@ const MOST_QUESTIONS: usize = 3;
 const MOST_WITH_EVIDENCE: usize = 3;
 
 /// ANSI codes.
-const BOLD: &str = "1";
-const RED: &str = "1;31";
-const GREEN: &str = "1;32";
-const YELLOW: &str = "1;33";
+const BOLD: &str = "bold";
+const RED: &str = "red.bold";
+const GREEN: &str = "green.bold";
+const YELLOW: &str = "yellow.bold";
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct View {

@@ -17,8 +17,8 @@ const GAP: usize = 3;
 const SOME: usize = 14;
 /// Minimum width of the text.
 const WORDS: usize = 26;
-/// The ANSI parameter that makes a text less prominent.
-const FAINT: &str = "2";
+/// The style that makes a text less prominent.
+const FAINT: &str = "dim";
 
 /// The columns of a timeline.
 pub(super) struct Columns<'a> {

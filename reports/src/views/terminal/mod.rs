@@ -99,10 +99,10 @@ impl Page {
         self.text.push('\n');
     }
 
-    /// Applies the parameters of an ANSI escape sequence, if colours are enabled.
-    fn painted(&self, text: &str, sgr: &str) -> String {
-        let is_visible = !sgr.is_empty() && !text.is_empty();
-        crate::text::paint(self.colour && is_visible, sgr, text)
+    /// Applies a style such as `red.bold`, if colours are enabled.
+    fn painted(&self, text: &str, style: &str) -> String {
+        let is_visible = !style.is_empty() && !text.is_empty();
+        crate::text::paint(self.colour && is_visible, style, text)
     }
 }
 

@@ -45,39 +45,38 @@ impl Symbol {
         self.look().2
     }
 
-    /// The character, its words in the legend, and the parameters of its ANSI escape sequence (SGR), which are empty for the
-    /// default colour.
+    /// The character, its words in the legend, and its style, which is empty for the default colour.
     const fn look(self) -> (char, &'static str, &'static str) {
         match self {
-            Self::Master => ('┃', "master", "1;34"),
-            Self::Replica => ('│', "replica", "36"),
-            Self::EmptyMaster => ('╎', "master without slots", "2"),
-            Self::Stalled => ('▒', "paused", "33"),
-            Self::Crashed => ('·', "crashed", "2"),
-            Self::Isolated => ('╱', "isolated", "33"),
-            Self::PartlyIsolated => ('┊', "partly isolated", "33"),
+            Self::Master => ('┃', "master", "blue.bold"),
+            Self::Replica => ('│', "replica", "cyan"),
+            Self::EmptyMaster => ('╎', "master without slots", "dim"),
+            Self::Stalled => ('▒', "paused", "yellow"),
+            Self::Crashed => ('·', "crashed", "dim"),
+            Self::Isolated => ('╱', "isolated", "yellow"),
+            Self::PartlyIsolated => ('┊', "partly isolated", "yellow"),
             Self::Event(kind) => match kind {
-                EventKind::Pfail => ('?', "suspects a peer (PFAIL)", "1;33"),
-                EventKind::Fail => ('!', "FAIL", "1;31"),
-                EventKind::Recovered => ('+', "peer reachable again", "32"),
-                EventKind::Crash => ('×', "crashes", "1;31"),
-                EventKind::Stall => ('‖', "pause starts", "1;31"),
-                EventKind::Start => ('▶', "starts or resumes", "32"),
-                EventKind::Operator => ('»', "operator command", "1;34"),
-                EventKind::ElectionScheduled => ('e', "election scheduled", "1;35"),
-                EventKind::Election => ('▲', "asks for votes", "1;35"),
-                EventKind::Vote => ('■', "grants vote", "35"),
-                EventKind::VoteRefused => ('□', "refuses vote", "35"),
-                EventKind::Won => ('★', "promoted", "1;32"),
-                EventKind::FailoverBlocked => ('~', "cannot fail over", "33"),
-                EventKind::ManualFailover => ('m', "manual failover", "1;34"),
-                EventKind::Role => ('◆', "changes role", "1;34"),
-                EventKind::StateOk => ('✓', "state ok", "32"),
-                EventKind::StateFail => ('✗', "state fail", "1;31"),
-                EventKind::Fault => ('*', "fault", "1;31"),
-                EventKind::FaultEnded => ('o', "fault ended", "32"),
+                EventKind::Pfail => ('?', "suspects a peer (PFAIL)", "yellow.bold"),
+                EventKind::Fail => ('!', "FAIL", "red.bold"),
+                EventKind::Recovered => ('+', "peer reachable again", "green"),
+                EventKind::Crash => ('×', "crashes", "red.bold"),
+                EventKind::Stall => ('‖', "pause starts", "red.bold"),
+                EventKind::Start => ('▶', "starts or resumes", "green"),
+                EventKind::Operator => ('»', "operator command", "blue.bold"),
+                EventKind::ElectionScheduled => ('e', "election scheduled", "magenta.bold"),
+                EventKind::Election => ('▲', "asks for votes", "magenta.bold"),
+                EventKind::Vote => ('■', "grants vote", "magenta"),
+                EventKind::VoteRefused => ('□', "refuses vote", "magenta"),
+                EventKind::Won => ('★', "promoted", "green.bold"),
+                EventKind::FailoverBlocked => ('~', "cannot fail over", "yellow"),
+                EventKind::ManualFailover => ('m', "manual failover", "blue.bold"),
+                EventKind::Role => ('◆', "changes role", "blue.bold"),
+                EventKind::StateOk => ('✓', "state ok", "green"),
+                EventKind::StateFail => ('✗', "state fail", "red.bold"),
+                EventKind::Fault => ('*', "fault", "red.bold"),
+                EventKind::FaultEnded => ('o', "fault ended", "green"),
                 EventKind::StateFile | EventKind::InvalidMessage | EventKind::FaultMissed => {
-                    ('#', "problem", "1;31")
+                    ('#', "problem", "red.bold")
                 }
                 EventKind::Phase
                 | EventKind::Report

@@ -379,10 +379,10 @@ impl Page {
     }
 }
 
-const BOLD: &str = "1";
-const GREEN: &str = "1;32";
-const YELLOW: &str = "1;33";
-const RED: &str = "1;31";
+const BOLD: &str = "bold";
+const GREEN: &str = "green.bold";
+const YELLOW: &str = "yellow.bold";
+const RED: &str = "red.bold";
 
 /// One hash over the trace hashes of all runs, to compare two results at a glance.
 fn hash_of_all(runs: &[RunSummary]) -> String {

@@ -77,6 +77,7 @@ fn wrapped(text: &str) -> String {
         let indent = if is_step { "     " } else { "    " };
         let options = textwrap::Options::new(80)
             .subsequent_indent(indent)
+            .word_separator(textwrap::WordSeparator::AsciiSpace)
             .word_splitter(textwrap::WordSplitter::NoHyphenation);
         result.push_str(&textwrap::fill(line, options));
         result.push('\n');

@@ -29,10 +29,10 @@ use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, paint, percent
 pub use answer::{answer, forewarning};
 pub(crate) use title::Title;
 
-const BOLD: &str = "1";
-const GREEN: &str = "1;32";
-const YELLOW: &str = "1;33";
-const RED: &str = "1;31";
+const BOLD: &str = "bold";
+const GREEN: &str = "green.bold";
+const YELLOW: &str = "yellow.bold";
+const RED: &str = "red.bold";
 
 /// Maximum number of reasons for invalid or unknown runs. `sweep.json` contains all of them.
 const MAX_REASONS: usize = 5;

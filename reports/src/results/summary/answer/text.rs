@@ -82,9 +82,9 @@ impl Answer {
     pub fn verdict_text(&self, color: bool) -> String {
         let word = self.verdict_word();
         let code = match self.outcome {
-            DrillOutcome::Pass if !self.has_lost_data => "1;32",
-            DrillOutcome::Pass | DrillOutcome::Inconclusive => "1;33",
-            DrillOutcome::ExpectationMissed | DrillOutcome::InvariantBroken => "1;31",
+            DrillOutcome::Pass if !self.has_lost_data => "green.bold",
+            DrillOutcome::Pass | DrillOutcome::Inconclusive => "yellow.bold",
+            DrillOutcome::ExpectationMissed | DrillOutcome::InvariantBroken => "red.bold",
         };
         let text = labelled(&format!("{word}  "), &paragraph(&self.verdict));
         format!("{}{}", paint(color, code, word), &text[word.len()..])
