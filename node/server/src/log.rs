@@ -116,7 +116,7 @@ impl Output {
             Role::Replica => 'S',
         };
         let (pid, symbol) = (std::process::id(), level.symbol());
-        let time = chrono::Local::now().format("%d %b %Y %H:%M:%S%.3f");
+        let time = jiff::ZonedDateTime::now().strftime("%d %b %Y %T%.3f");
         let text = format!("{pid}:{role} {time} {symbol} {line}\n");
         let _ = match &self.file {
             None => io::stdout().lock().write_all(text.as_bytes()),

@@ -10,8 +10,8 @@ use std::path::Path;
 use std::pin::pin;
 use std::rc::Rc;
 
+use anyhow::{Context, Result, anyhow};
 use log::Log;
-use miette::{IntoDiagnostic, Result, WrapErr};
 use options::Options;
 use process::{PidFile, Process};
 use redrill_node::{Engine, LogLevel, Seed};
@@ -25,7 +25,7 @@ fn main() -> Result<()> {
     if let Some(text) = options::info_text(&words) {
         return match io::stdout().lock().write_all(text.as_bytes()) {
             Err(closed) if closed.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-            written => written.into_diagnostic(),
+            written => Ok(written?),
         };
     }
     let is_configured = !words.is_empty();
@@ -33,8 +33,7 @@ fn main() -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
-        .into_diagnostic()
-        .wrap_err("could not create the async runtime")?;
+        .context("could not create the async runtime")?;
     runtime.block_on(run(options, is_configured))
 }
 
@@ -43,7 +42,7 @@ async fn run(options: Options, is_configured: bool) -> Result<()> {
     let mut run_id = [0; 20];
     for random in [&mut seed[..], &mut run_id] {
         getrandom::fill(random)
-            .map_err(|error| miette::miette!("could not get random numbers: {error}"))?;
+            .map_err(|error| anyhow!("could not get random numbers: {error}"))?;
     }
     let Options {
         mut config,
@@ -66,9 +65,9 @@ async fn run(options: Options, is_configured: bool) -> Result<()> {
     let pid_file = config.pidfile.as_deref().map(in_dir);
     let log = Log::open(&log_file, config.loglevel, control.clone());
     let log = Rc::new(log.map_err(|error| {
-        miette::miette!(
-            help = "create its folder, or choose another file with --logfile",
-            "Can't open the log file: {log_file}: {error}"
+        anyhow!(
+            "Can't open the log file: {log_file}: {error}\n\
+             help: create its folder, or choose another file with --logfile"
         )
     })?);
     log.collect_events();
@@ -101,7 +100,7 @@ async fn run(options: Options, is_configured: bool) -> Result<()> {
         tokio::select! {
             ended = &mut serving => break ended,
             signal = shutdown_signal() => {
-                let signal = signal.into_diagnostic().wrap_err("could not wait for signals")?;
+                let signal = signal.context("could not wait for signals")?;
                 let line = format!("Received {signal} scheduling shutdown...");
                 log.line(LogLevel::Warning, &line);
                 control.stop();
@@ -119,11 +118,11 @@ async fn run(options: Options, is_configured: bool) -> Result<()> {
             log_error(&log, &error, port);
             let advice = advice(&error);
             let is_about_state = is_about_state_file(&error);
-            let report = Err(error).into_diagnostic();
+            let report = Err(anyhow::Error::from(error));
             match advice {
-                Some(advice) => report.wrap_err(advice),
+                Some(advice) => report.context(advice),
                 None if is_about_state => {
-                    report.wrap_err_with(|| format!("with the state file {}", state_file.display()))
+                    report.with_context(|| format!("with the state file {}", state_file.display()))
                 }
                 None => report,
             }

@@ -5,7 +5,7 @@ use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
-use miette::{Diagnostic, IntoDiagnostic, WrapErr};
+use anyhow::{Context, anyhow};
 use redrill_node::{Config, ConfigFileError, Warning, WarningKind, quoted};
 use redrill_server::BindAddress;
 
@@ -22,14 +22,14 @@ pub(crate) struct Options {
 }
 
 /// The configuration has an error that Redis would reject too.
-#[derive(Debug, thiserror::Error, Diagnostic)]
-#[error("*** FATAL CONFIG FILE ERROR (Redis {version}) ***\n{place}{error}", version = redrill_node::Engine::Redis70.version())]
+#[derive(Debug, thiserror::Error)]
+#[error("*** FATAL CONFIG FILE ERROR (Redis {version}) ***\n{place}{error}{help}", version = redrill_node::Engine::Redis70.version())]
 struct RejectedConfig {
     /// Names the file; empty for the command line.
     place: String,
     error: ConfigFileError,
-    #[help]
-    help: Option<String>,
+    /// A further line, or empty.
+    help: String,
 }
 
 impl RejectedConfig {
@@ -43,9 +43,10 @@ impl RejectedConfig {
             }
             (None, _) => String::new(),
         };
+        let help = error.hint.as_ref().map(|hint| format!("\nhelp: {hint}"));
         Self {
             place,
-            help: error.hint.clone(),
+            help: help.unwrap_or_default(),
             error,
         }
     }
@@ -53,14 +54,13 @@ impl RejectedConfig {
 
 impl Options {
     /// Parses the command line arguments (without the program name) and the configuration file.
-    pub(crate) fn parse(words: impl Iterator<Item = String>) -> miette::Result<Self> {
+    pub(crate) fn parse(words: impl Iterator<Item = String>) -> anyhow::Result<Self> {
         let mut words = words.peekable();
         let mut text = Vec::new();
         let mut config_file = None;
         if let Some(file) = words.next_if(|word| !word.starts_with("--")) {
             text = fs::read(&file)
-                .into_diagnostic()
-                .wrap_err_with(|| format!("can't open the configuration file '{file}'"))?;
+                .with_context(|| format!("can't open the configuration file '{file}'"))?;
             config_file = Some(absolute(&file));
         }
         let lines = text.split(|&byte| byte == b'\n').count();
@@ -87,12 +87,12 @@ impl Options {
             .bind
             .iter()
             .map(|word| parse_bind_address(word))
-            .collect::<miette::Result<_>>()?;
+            .collect::<anyhow::Result<_>>()?;
         let dir = absolute(&config.dir);
         if !dir.is_dir() {
-            return Err(miette::miette!(
-                help = "create the folder, or choose another one with --dir",
-                "Can't chdir to '{}': No such file or directory",
+            return Err(anyhow!(
+                "Can't chdir to '{}': No such file or directory\n\
+                 help: create the folder, or choose another one with --dir",
                 config.dir
             ));
         }
@@ -202,7 +202,7 @@ fn to_config_lines(words: impl Iterator<Item = String>) -> String {
 
 /// Parses an address of the `bind` directive. `*` means all IPv4 addresses and `::*` all IPv6
 /// addresses. A leading `-` means that the host may not have the address.
-fn parse_bind_address(word: &str) -> miette::Result<BindAddress> {
+fn parse_bind_address(word: &str) -> anyhow::Result<BindAddress> {
     let (optional, text) = match word.strip_prefix('-') {
         Some(text) => (true, text),
         None => (false, word),
@@ -212,7 +212,7 @@ fn parse_bind_address(word: &str) -> miette::Result<BindAddress> {
         "::*" => IpAddr::V6(Ipv6Addr::UNSPECIFIED),
         text => text
             .parse()
-            .map_err(|_| miette::miette!("bind {text}: only IP addresses can be bound to"))?,
+            .map_err(|_| anyhow!("bind {text}: only IP addresses can be bound to"))?,
     };
     Ok(BindAddress { ip, optional })
 }
@@ -221,7 +221,7 @@ fn parse_bind_address(word: &str) -> miette::Result<BindAddress> {
 mod tests {
     use super::*;
 
-    fn parse(words: &[&str]) -> miette::Result<Options> {
+    fn parse(words: &[&str]) -> anyhow::Result<Options> {
         Options::parse(words.iter().map(|&word| word.to_owned()))
     }
 
@@ -291,8 +291,7 @@ mod tests {
         let error = parse(&[file.to_str().unwrap()]).unwrap_err();
         let text = error.to_string();
         assert!(text.contains("at line 2\n>>> 'appendonyl yes'"), "{text}");
-        let help = error.help().unwrap().to_string();
-        assert_eq!(help, "did you mean `appendonly`?");
+        assert!(text.ends_with("help: did you mean `appendonly`?"), "{text}");
         let text = parse(&["--no-such-thing", "1"]).unwrap_err().to_string();
         assert!(text.contains(">>> 'no-such-thing"), "{text}");
     }
@@ -307,8 +306,7 @@ mod tests {
         let text = error.to_string();
         assert!(text.contains(&format!("In the file '{name}'")), "{text}");
         assert!(text.contains("at line 2\n>>> 'tls-port 7000'"), "{text}");
-        let help = error.help().unwrap().to_string();
-        assert!(help.contains("set `port`"), "{help}");
+        assert!(text.contains("set `port`"), "{text}");
         let overridden = parse(&[
             name,
             "--port",

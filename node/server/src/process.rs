@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use miette::{Result, miette};
+use anyhow::{Result, anyhow};
 use redrill_node::{Config, Fact, Host, LogLevel, Now};
 use redrill_server::{Observer, os_error_text};
 
@@ -79,10 +79,10 @@ pub(crate) fn adjust_open_files_limit(config: &mut Config, log: &Log) -> Result<
         allowed
     };
     if best <= RESERVED_FILES {
-        return Err(miette!(
-            help = "raise it with `ulimit -n`, or lower maxclients",
+        return Err(anyhow!(
             "Your current 'ulimit -n' of {allowed} is not enough for the server to start. Please \
-             increase your open file limit to at least {wanted}. Exiting."
+             increase your open file limit to at least {wanted}. Exiting.\n\
+             help: raise it with `ulimit -n`, or lower maxclients"
         ));
     }
     let asked = config.maxclients;
