@@ -129,14 +129,12 @@ impl<'a> NodeView<'a> {
     }
 
     /// Whether it is a replica whose master has refused its last attempt because of the password.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_refused(&self) -> bool {
         self.node.data.replication.is_refused()
     }
 
     /// Whether it has evicted a key since it started, or since `CONFIG RESETSTAT`.
-    #[doc(hidden)]
     #[must_use]
     pub fn has_evicted(&self) -> bool {
         self.node.data.clients.stats.evicted_keys > 0

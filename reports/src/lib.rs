@@ -1,24 +1,19 @@
 //! Reports about a redrill run or sweep. Each one is a pure function of the event log.
 
-#[doc(hidden)]
 pub mod diagnostics;
 mod drawing;
 mod experiments;
 mod history;
-mod released;
 mod results;
 pub mod statistics;
-#[doc(hidden)]
 pub mod text;
 mod views;
 
 // Short paths for other crates. This crate itself names the folder.
 pub use drawing::{model, theme};
-#[doc(hidden)]
 pub use experiments::{brief, tuning};
 pub use experiments::{calibration, parts, rehearsal, remedies, saved, search, sweep};
 pub use results::{advice, expectations, lead, measures, summary};
-#[doc(hidden)]
 pub use text::{escape, junit, table};
 pub use views::{charts, html, perfetto, terminal, timeline};
 

@@ -61,7 +61,6 @@ mod experiments;
 pub mod hunt;
 pub mod import;
 mod layout;
-mod old_names;
 mod real_time;
 mod released;
 mod run;
@@ -74,8 +73,6 @@ pub use drill::values::DrillValue;
 pub use drill::written::{NewDrill, NewStep};
 pub use drill::{Diagnostic, InvalidDrill, TextStyle, on_cluster};
 pub use experiments::{sweep, upgrade};
-#[doc(hidden)]
-pub use old_names::*;
 #[cfg(feature = "redis")]
 pub use redis;
 #[doc(inline)]
@@ -93,6 +90,14 @@ pub use run::servers::RealServers;
 pub use run::shard::{BadAssignment, BadShard, Shard};
 pub use run::{RunDrillError, client};
 pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, SteeredCluster};
+#[doc(hidden)]
+pub use {
+    builder::live::LiveDrill,
+    drill::{ParsedDrill, duration, load, parse, read_text},
+    experiments::bench::BenchDrill,
+    experiments::calibration,
+    run::cores,
+};
 
 /// For the command and its tools. Any release may change it.
 #[doc(hidden)]

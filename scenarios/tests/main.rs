@@ -18,7 +18,6 @@ mod measures;
 mod operators;
 mod other_clusters;
 mod outages;
-mod released;
 mod remedy_costs;
 mod same_events;
 mod shutdowns;

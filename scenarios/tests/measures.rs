@@ -115,7 +115,7 @@ fn a_limit_covers_the_gaps_of_all_weather_and_only_a_pause_makes_a_failover_fals
         let summary = run(&format!(
             "duration = '70s'; expect.write-gap = 'max < 5s'; {SWITCH}; {weather}; every = '40s'"
         ));
-        assert!(summary.expectations[0].measured > Some(5000.0));
+        assert!(summary.all_expectations()[0].measured > Some(5000.0));
         assert_eq!(summary.measures()[0].false_failovers > 0, is_false);
     }
 }

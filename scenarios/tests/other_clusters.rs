@@ -1,6 +1,6 @@
 //! A drill on the cluster of another one, and steps for one node after another.
 
-use redrill::sim::scenario::{AnyMeasure, Trigger, Unit};
+use redrill::sim::scenario::{Measure, Trigger, Unit};
 use redrill::sweep::{Options, Sweep};
 use redrill::{Drill, InvalidDrill, LIBRARY, RealServers, TextStyle};
 
@@ -105,9 +105,9 @@ fn times_and_limits_follow_the_node_timeout() {
 
 #[test]
 fn a_limit_of_the_user_for_harm_stays_or_is_named_in_a_warning() {
-    for measure in AnyMeasure::ALL
+    for measure in Measure::ALL
         .iter()
-        .filter(|measure| **measure != AnyMeasure::Failovers)
+        .filter(|measure| **measure != Measure::Failovers)
     {
         let is_time = measure.unit() == Unit::Time;
         let [written, followed] = if is_time { ["10s", "20s"] } else { ["1"; 2] };
@@ -117,7 +117,7 @@ fn a_limit_of_the_user_for_harm_stays_or_is_named_in_a_warning() {
         );
         let drill = on(OTHER, Drill::parse(&text).unwrap()).unwrap();
         assert_eq!(
-            drill.scenario().all_expectations()[0].text,
+            drill.scenario().expectations[0].text,
             format!("{name} max <= {followed}")
         );
         assert_eq!(

@@ -3,7 +3,6 @@
 use redrill::Drill;
 use redrill::reports::measures::Measures;
 use redrill::reports::summary::Summary;
-use redrill::sim::checkers::Invariant;
 
 /// Runs 30 s with a node-timeout of 2 s. A semicolon ends a line.
 fn run(settings: &str, steps: &[&str]) -> Summary {
@@ -218,12 +217,6 @@ fn each_side_of_a_partition_has_its_own_sentence() {
         text.contains("Client c2 was cut off from m1 for") && !text.contains("c1 and c2"),
         "{text}"
     );
-}
-
-#[test]
-fn the_old_labels_of_invariants_still_find_them() {
-    assert_eq!(Invariant::from_name("slot-coverage"), Some(Invariant::S));
-    assert_eq!(Invariant::from_name("data-loss"), Some(Invariant::D));
 }
 
 #[test]

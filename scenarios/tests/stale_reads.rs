@@ -9,7 +9,7 @@ use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
 use redrill::reports::sweep::{Judgement, csv};
 use redrill::reports::{saved, sweep};
 use redrill::sim::WorldKind;
-use redrill::sim::scenario::{AnyMeasure, Statistic};
+use redrill::sim::scenario::{Measure, Statistic};
 use redrill::sim::trace::{Event, Operation, Outcome, Record, Trace};
 use redrill::sim::trace_io;
 use redrill::sweep::{Options, Sweep};
@@ -70,11 +70,11 @@ fn run(drill: &Drill) -> Run {
 }
 
 fn stale(summary: &Summary) -> Value {
-    (summary.statistic(AnyMeasure::StaleReads, Statistic::Max)).unwrap()
+    (summary.statistic(Measure::StaleReads, Statistic::Max)).unwrap()
 }
 
 fn words(summary: &Summary) -> String {
-    summary.cell(AnyMeasure::StaleReads, Statistic::Max)
+    summary.cell(Measure::StaleReads, Statistic::Max)
 }
 
 fn saved_log(trace: &Trace) -> String {
@@ -105,7 +105,7 @@ fn reads_of_the_frozen_replica(trace: &Trace) -> usize {
         });
     let is_served_there =
         |read: &&Operation| read.outcome == Outcome::Ok && read.node.map(usize::from) == replica;
-    let after_first_write = operations.skip_while(|operation| operation.write.is_none());
+    let after_first_write = operations.skip_while(|operation| operation.write().is_none());
     after_first_write.filter(is_served_there).count()
 }
 
@@ -208,7 +208,7 @@ fn a_missed_limit_fails_the_drill_in_every_format_and_in_a_replay() {
     let log = saved_log(&trace);
     assert_eq!(trace_io::read(log.as_bytes()).unwrap(), trace);
     let json = serde_json::json!(summary);
-    assert_eq!(json["expectations"][1]["measure"], "stale-reads");
+    assert_eq!(json["expectations"][0]["measure"], "stale-reads");
     assert_eq!(saved::summary(json).unwrap(), summary);
     assert!(report.contains("stale-reads max == 0"));
     for result in [&summary, &replayed(&log)] {
@@ -218,9 +218,8 @@ fn a_missed_limit_fails_the_drill_in_every_format_and_in_a_replay() {
         );
         assert_eq!(stale(result), stale(&summary));
         assert!(result.junit().unwrap().contains("stale-reads max == 0"));
-        // The released list has only what it can name.
-        let [failovers] = &result.expectations[..] else {
-            panic!("{:?}", result.expectations)
+        let [_, failovers] = result.all_expectations() else {
+            panic!("{:?}", result.all_expectations())
         };
         assert_eq!(failovers.outcome, ExpectationOutcome::Met);
     }
@@ -253,8 +252,8 @@ fn a_comparison_names_fewer_stale_reads_as_better() {
         );
         Results::from(drill.seeds(0..10).run_with(|_| ()).unwrap().summary)
     });
-    let comparison = Comparison::of_all(&first, &second).unwrap();
+    let comparison = Comparison::of(&first, &second).unwrap();
     let mut rows = comparison.configurations[0].measures.iter();
-    let row = rows.find(|row| row.measure == AnyMeasure::StaleReads);
+    let row = rows.find(|row| row.measure == Measure::StaleReads);
     assert_eq!(row.unwrap().verdict, BetterOrWorse::Better);
 }

@@ -539,7 +539,6 @@ impl Config {
         Ok(())
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn node_timeout_us(&self) -> u64 {
         self.cluster_node_timeout_ms.max(0).unsigned_abs() * 1000

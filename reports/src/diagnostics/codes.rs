@@ -24,7 +24,6 @@ impl fmt::Display for Code {
 }
 
 /// Defines a constant for each code, and `ALL` with their names.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! codes {
     ($($constant:ident = $name:literal,)*) => {

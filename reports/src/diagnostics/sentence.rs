@@ -36,7 +36,6 @@ enum Part {
 
 /// Like `format!`, but the arguments after the template can be [`Sentence`]s. A variable that the template names, as in
 /// `{count}`, is always plain text.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! sentence {
     ($template:literal $(, $argument:expr)* $(,)?) => {{

@@ -10,14 +10,12 @@ pub(crate) mod font;
 mod glyphs;
 mod hatch;
 pub(crate) mod labels;
-#[doc(hidden)]
 pub mod model;
 mod pixels;
 pub(crate) mod plot;
 pub(crate) mod scale;
 pub(crate) mod sheet;
 mod svg;
-#[doc(hidden)]
 pub mod theme;
 
 use std::fmt::Write as _;

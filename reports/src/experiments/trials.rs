@@ -84,7 +84,6 @@ pub enum Exception {
 }
 
 impl Trials {
-    #[doc(hidden)]
     #[must_use]
     pub const fn new(digest: String, seeds: Vec<u64>, parts: Vec<Part>, lines: Vec<Line>) -> Self {
         Self {
@@ -154,7 +153,6 @@ impl Trials {
 }
 
 impl Line {
-    #[doc(hidden)]
     #[must_use]
     pub const fn new(label: String, points: Vec<Point>) -> Self {
         Self { label, points }
@@ -162,7 +160,6 @@ impl Line {
 }
 
 impl Point {
-    #[doc(hidden)]
     #[must_use]
     pub const fn new(value: String, position: f64, command: String, runs: Vec<Trial>) -> Self {
         Self {
@@ -196,7 +193,6 @@ impl Point {
 }
 
 impl Trial {
-    #[doc(hidden)]
     #[must_use]
     pub const fn new(seed: u64, outcome: DrillOutcome, why: Option<String>) -> Self {
         Self {

@@ -24,7 +24,6 @@ mod time;
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{ClusterModel, Findings};
 use redrill_sim::dead_ends::unwritable;
-use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 
 pub(crate) use announcements::Announcements;
@@ -105,17 +104,11 @@ impl<'t> History<'t> {
     }
 
     fn read_log(&mut self) {
-        let mut refusals = Refusals::of(self.trace);
         let mut last_state = None;
         for (index, record) in self.trace.ordered_records() {
-            let code = if let Event::Operation(operation) = &record.event {
-                refusals.take(operation)
-            } else {
-                None
-            };
             self.times.observe(record);
             if self.part.includes(&record.event) {
-                self.clients.observe(record, code);
+                self.clients.observe(record);
             }
             if record.event.data().is_some() {
                 continue;

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::judge::cluster_state::Quorum;
-use redrill_sim::log::refusals::ErrorCode;
+use redrill_sim::log::trace::ErrorCode;
 use redrill_sim::succession::{Link, Refusal, Settings};
 use redrill_sim::trace::{Evidence, FailoverKind, FaultKind, NodeNumber, PauseKind};
 

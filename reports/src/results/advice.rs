@@ -48,7 +48,6 @@ impl Advice {
     }
 
     /// `file` is where its script is, if that was written.
-    #[doc(hidden)]
     #[must_use]
     pub fn next_step(&self, file: Option<&Path>) -> NextStep {
         let sentences = |texts: &[String]| texts.iter().map(Sentence::from).collect();
@@ -87,7 +86,6 @@ impl Advice {
 }
 
 /// An [`Advice`] whose nodes can still get their real names. It has the same fields, and the same form in JSON.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Instructions {
@@ -162,7 +160,6 @@ impl Instructions {
 }
 
 /// The first command for a script of a plan or a repair.
-#[doc(hidden)]
 #[must_use]
 pub fn check_command(script: &Path) -> String {
     let path = command_line(&[script.display().to_string()]);

@@ -8,14 +8,10 @@
 //! values.
 
 use redrill_sim::scenario::{
-    AnyMeasure, Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation,
-    Unit,
+    Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation, Unit,
 };
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use crate::released::all_of_run;
-pub use crate::released::evaluate;
 pub use crate::results::measures::Value;
 use crate::results::measures::{Measures, Sample};
 use crate::statistics::quantile;
@@ -32,12 +28,12 @@ pub enum ExpectationOutcome {
 
 /// An expectation from `[expect]` and its result.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct EvaluatedExpectation<M = Measure> {
+pub struct EvaluatedExpectation {
     /// The expectation as it was written.
     pub text: String,
     /// Its line in the drill file.
     pub line: usize,
-    pub measure: M,
+    pub measure: Measure,
     pub statistic: Statistic,
     /// The expected bound, in ms for times.
     pub bound: f64,
@@ -54,7 +50,7 @@ pub struct EvaluatedExpectation<M = Measure> {
     pub outcome: ExpectationOutcome,
 }
 
-impl<M: Copy + Into<AnyMeasure>> EvaluatedExpectation<M> {
+impl EvaluatedExpectation {
     /// The unit of the measured value. `count` is always a number.
     #[must_use]
     pub fn unit(&self) -> Unit {
@@ -64,7 +60,7 @@ impl<M: Copy + Into<AnyMeasure>> EvaluatedExpectation<M> {
             | Statistic::Mean
             | Statistic::Median
             | Statistic::Percentile(_)
-            | Statistic::Max => self.measure.into().unit(),
+            | Statistic::Max => self.measure.unit(),
         }
     }
 }
@@ -90,21 +86,14 @@ const fn is_false(value: &bool) -> bool {
 }
 
 /// The values of a measure in several runs.
-#[doc(hidden)]
 #[must_use]
-pub fn values(measure: impl Into<AnyMeasure>, runs: &[&Measures]) -> Vec<Value> {
-    let measure = measure.into();
+pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<Value> {
     runs.iter().flat_map(|run| run.values(measure)).collect()
 }
 
 /// A statistic over all runs; `None` without values.
 #[must_use]
-pub fn summarize(
-    measure: impl Into<AnyMeasure>,
-    statistic: Statistic,
-    runs: &[&Measures],
-) -> Option<Value> {
-    let measure = measure.into();
+pub fn summarize(measure: Measure, statistic: Statistic, runs: &[&Measures]) -> Option<Value> {
     let samples: Vec<Sample> = runs.iter().map(|run| run.sample(measure)).collect();
     let (least, most) = range(measure, statistic, &samples)?;
     Some(Value {
@@ -114,7 +103,7 @@ pub fn summarize(
 }
 
 /// The true result lies between these two: what was not measured is as low as it can be, or infinite.
-pub(crate) fn range(measure: AnyMeasure, wanted: Statistic, runs: &[Sample]) -> Option<(f64, f64)> {
+pub(crate) fn range(measure: Measure, wanted: Statistic, runs: &[Sample]) -> Option<(f64, f64)> {
     let values = || runs.iter().flat_map(|run| &run.values);
     let missing = runs.iter().filter(|run| run.has_gaps(measure)).count();
     if wanted == Statistic::Count && measure.per() != Per::Run && !runs.is_empty() {
@@ -132,32 +121,22 @@ pub(crate) fn range(measure: AnyMeasure, wanted: Statistic, runs: &[Sample]) -> 
     of(least, 0.0).zip(of(most, f64::INFINITY))
 }
 
-/// Evaluates limits for any measures.
 #[must_use]
-pub fn evaluate_all(
-    expectations: &[Expectation<AnyMeasure>],
-    runs: &[&Measures],
-) -> Vec<EvaluatedExpectation<AnyMeasure>> {
+pub fn evaluate(expectations: &[Expectation], runs: &[&Measures]) -> Vec<EvaluatedExpectation> {
     expectations
         .iter()
         .map(|expectation| evaluate_one(expectation, runs))
         .collect()
 }
 
-fn evaluate_one(
-    expectation: &Expectation<AnyMeasure>,
-    runs: &[&Measures],
-) -> EvaluatedExpectation<AnyMeasure> {
+fn evaluate_one(expectation: &Expectation, runs: &[&Measures]) -> EvaluatedExpectation {
     let samples = runs
         .iter()
         .map(|run| run.sample_for(expectation.measure, &expectation.text));
     evaluate_samples(expectation, &samples.collect::<Vec<_>>())
 }
 
-pub(crate) fn evaluate_samples(
-    expectation: &Expectation<AnyMeasure>,
-    runs: &[Sample],
-) -> EvaluatedExpectation<AnyMeasure> {
+pub(crate) fn evaluate_samples(expectation: &Expectation, runs: &[Sample]) -> EvaluatedExpectation {
     let (measure, bound) = (expectation.measure, expectation.bound);
     let range = range(measure, expectation.statistic, runs);
     let outcome = range.map_or_else(
@@ -187,7 +166,7 @@ pub(crate) fn evaluate_samples(
 }
 
 /// An upper limit is met if nothing went wrong in any run.
-fn without_values(limit: &Expectation<AnyMeasure>, runs: &[Sample]) -> ExpectationOutcome {
+fn without_values(limit: &Expectation, runs: &[Sample]) -> ExpectationOutcome {
     let allows = |value| holds(value, limit.comparison, limit.bound);
     if allows(0.0) && Sample::ceiling_of(runs).is_some_and(allows) {
         ExpectationOutcome::Met
@@ -224,16 +203,14 @@ fn holds(measured: f64, comparison: Comparison, bound: f64) -> bool {
 /// Evaluates the `expect` of each step in one run.
 #[must_use]
 pub fn evaluate_steps(steps: &[ExpectedStep], run: &Measures) -> Vec<EvaluatedStep> {
-    // A step that accepts both outcomes has two entries, and nothing to miss.
     steps
-        .chunk_by(|one, next| one.step == next.step)
-        .filter(|accepted| accepted.len() == 1)
-        .flatten()
-        .map(|&ExpectedStep { step, line, expect }| {
+        .iter()
+        .filter_map(|&ExpectedStep { step, line, expect }| {
             let measured = run.steps.iter().find(|measure| measure.step == step);
             let failovers = measured.map(|it| it.failovers);
             let not_replaced = measured.map_or_else(Vec::new, |it| it.not_replaced.clone());
             let outcome = match (failovers, expect) {
+                (_, StepExpectation::Any) => return None,
                 (None, _) => ExpectationOutcome::NotEnoughData,
                 (Some(0), StepExpectation::NoFailover) => ExpectationOutcome::Met,
                 (Some(_), StepExpectation::NoFailover) | (Some(0), StepExpectation::Failover) => {
@@ -244,14 +221,14 @@ pub fn evaluate_steps(steps: &[ExpectedStep], run: &Measures) -> Vec<EvaluatedSt
                     false => ExpectationOutcome::Missed,
                 },
             };
-            EvaluatedStep {
+            Some(EvaluatedStep {
                 step,
                 line,
                 expected: expect,
                 failovers,
                 not_replaced,
                 outcome,
-            }
+            })
         })
         .collect()
 }
@@ -310,6 +287,7 @@ mod tests {
             statistic,
             comparison,
             bound,
+            subject: Default::default(),
             text: "it".into(),
             line: 3,
         }

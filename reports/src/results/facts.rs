@@ -582,7 +582,6 @@ pub(crate) enum Hurdle {
 
 /// What other runs, without a known bug, have shown.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(hidden)]
 pub enum Blame {
     Cause(Bug),
     LikeliestCause(Bug),

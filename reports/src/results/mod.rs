@@ -3,7 +3,6 @@
 pub mod advice;
 pub mod expectations;
 pub(crate) mod facts;
-#[doc(hidden)]
 pub mod lead;
 pub mod measures;
 pub mod summary;

@@ -7,6 +7,7 @@ use redrill_node::{
 };
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::{CrashKind, StallKind};
+use redrill_sim::trace::Access;
 use redrill_sim::trace::{
     ClientInfo, Event, FaultKind, FaultTargets, Header, NodeInfo, Operation, Outcome, PauseKind,
     Phase, ProcessChange, Record, SCHEMA_VERSION, Trace,
@@ -142,6 +143,7 @@ fn header(incident: Incident) -> Header {
         converge_within_us: 30_000_000,
         simulation: None,
         not_simulated: Vec::new(),
+        step_numbers: Default::default(),
         evidence: super::evidence(),
         expected: None,
         servers: None,
@@ -286,12 +288,13 @@ impl Run {
                 client: (number % 3) as u16,
                 number: number / 3,
                 issued_us: (due_ms * 1000.0) as u64,
-                write: None,
+                access: Access::new(None),
                 key: u64::from(number),
                 slot: (number * 7 % 16_384) as u16,
                 node: Some((number % u32::from(self.masters)) as u16),
                 requests: 1,
                 outcome: if fails { Outcome::Timeout } else { Outcome::Ok },
+                refusal: None,
             };
             let took_ms = if fails {
                 500.0

@@ -9,6 +9,7 @@ use redrill_node::{
     SlotChange, SlotRange, StateReason, write_digest,
 };
 use redrill_sim::scenario::{CrashKind, StallKind};
+use redrill_sim::trace::Access;
 use redrill_sim::trace::{
     ClientInfo, Event, Evidence, FaultKind, FaultTargets, Header, NodeInfo, Operation, Outcome,
     PauseKind, Phase, ProcessChange, Record, SCHEMA_VERSION, Trace,
@@ -213,6 +214,7 @@ impl Run {
             converge_within_us: 30_000_000,
             simulation: None,
             not_simulated: Vec::new(),
+            step_numbers: Default::default(),
             evidence: evidence(),
             expected: None,
             servers: None,
@@ -581,14 +583,15 @@ impl Run {
                     client,
                     number,
                     issued_us: (due_ms * 1000.0) as u64,
-                    write: (key >> 40).is_multiple_of(2).then_some(write),
+                    access: Access::new((key >> 40).is_multiple_of(2).then_some(write)),
                     key,
                     slot,
                     node: Some(self::number(node)),
                     requests: 1,
                     outcome,
+                    refusal: None,
                 };
-                if let (Some(write), Outcome::Ok) = (operation.write, outcome) {
+                if let (Some(write), Outcome::Ok) = (operation.write(), outcome) {
                     // Writes that m2 acknowledged after the promotion of r2 are lost.
                     let since = due_ms - KILL_MS;
                     let kept = !(node == "m2" && since > 3400.0);

@@ -18,7 +18,6 @@ pub(crate) use quantile::first_where;
 pub use quantile::{Bound, CONFIDENCE, Quantiles, quantile};
 pub use rate::Rate;
 
-#[doc(hidden)]
 pub use {
     bootstrap::{median_interval, ratio_interval},
     interval::wilson,

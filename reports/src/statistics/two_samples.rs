@@ -69,7 +69,6 @@ pub struct Count {
 
 impl Count {
     /// One opportunity for each element, which says whether it is a hit.
-    #[doc(hidden)]
     pub fn among(all: impl IntoIterator<Item = bool>) -> Self {
         let (hits, of) =
             (all.into_iter()).fold((0, 0), |(hits, of), it| (hits + usize::from(it), of + 1));

@@ -129,7 +129,6 @@ pub fn rough_time(ms: f64) -> String {
 }
 
 /// Formats a duration in ms for the answer of a command: `40 ms`, `0.4 s`, `7.0 s`, `62 s`. Tables and `--details` have more digits.
-#[doc(hidden)]
 #[must_use]
 pub fn short_time(ms: f64) -> String {
     match ms {
@@ -146,7 +145,6 @@ pub(crate) fn capitalized(words: &str) -> String {
 }
 
 /// `3 of 10 runs`
-#[doc(hidden)]
 #[must_use]
 pub fn some_of(some: u64, all: u64, noun: &str) -> String {
     format!("{} of {}", grouped(some), counted(all, noun))

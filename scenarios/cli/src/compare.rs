@@ -1,10 +1,10 @@
 //! `redrill compare`: compares two results measure by measure.
 
-use redrill::sim::scenario::AnyMeasure;
+use redrill::sim::scenario::Measure;
 use std::path::{Path, PathBuf};
 
 use redrill::reports::rehearsal::{self, Rehearsal};
-use redrill::reports::sweep::compare::{Comparison, Results, render_all};
+use redrill::reports::sweep::compare::{Comparison, Results, render};
 
 use super::{Exit, Format, output, saved};
 use crate::exit::OrExit;
@@ -47,7 +47,7 @@ pub(crate) fn compare(arguments: &CompareArguments) -> Result<Exit, Exit> {
     }
     let [first, second] =
         [&arguments.first, &arguments.second].map(|it| read(it).or_exit(Exit::InvalidDrill));
-    let comparison = Comparison::of_all(&first?, &second?).or_exit(Exit::Usage)?;
+    let comparison = Comparison::of(&first?, &second?).or_exit(Exit::Usage)?;
     Ok(output::print_result(
         printed(arguments, &comparison),
         Exit::Usage,
@@ -78,13 +78,13 @@ fn read(path: &Path) -> Result<Results, String> {
 
 fn printed(
     arguments: &CompareArguments,
-    comparison: &Comparison<AnyMeasure>,
+    comparison: &Comparison,
 ) -> Result<String, serde_json::Error> {
     let (first, second) = (arguments.first.display(), arguments.second.display());
     let text = || {
         format!(
             "first   {first}\nsecond  {second}\n\n{}",
-            render_all(comparison)
+            render(comparison)
         )
     };
     let lines = || output::json_lines(&comparison.configurations);

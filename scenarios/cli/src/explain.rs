@@ -4,8 +4,8 @@ use redrill::hunt::{Exhibit, Known};
 use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill::sim::WorldKind;
-use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
-use redrill::sim::scenario::{AnyMeasure, Per, Unit};
+use redrill::sim::checkers::{Check, Invariant, LossCause};
+use redrill::sim::scenario::{Measure, Per, Unit};
 use redrill::upgrade::Differences;
 use redrill_node::{Bug, Engine};
 
@@ -109,10 +109,10 @@ fn breaks(bug: Bug) -> String {
 }
 
 fn measure(name: &str) -> Option<String> {
-    let measure = AnyMeasure::ALL.iter().find(|it| it.name() == name)?;
+    let measure = Measure::ALL.iter().find(|it| it.name() == name)?;
     let per = match measure.per() {
         Per::Run => "run",
-        Per::Failover if matches!(measure, AnyMeasure::WriteGap | AnyMeasure::ReadGap) => "outage",
+        Per::Failover if matches!(measure, Measure::WriteGap | Measure::ReadGap) => "outage",
         Per::Failover => "failover",
         Per::Mistake => "false suspicion",
     };
@@ -144,7 +144,7 @@ fn engine(name: &str) -> Option<String> {
 }
 
 fn check(name: &str) -> Option<String> {
-    let check: AnyCheck = serde_json::from_value(name.into()).ok()?;
+    let check: Check = serde_json::from_value(name.into()).ok()?;
     let (invariant, words) = (check.invariant().label(), check.words());
     Some(format!(
         "A check of the invariant {invariant}: {words}. docs/reference/promises.md says which promise it judges."
@@ -194,10 +194,7 @@ fn list() -> String {
         ("Codes of diagnostics", codes()),
         (
             "Measures",
-            AnyMeasure::ALL
-                .iter()
-                .map(|measure| measure.name())
-                .collect(),
+            Measure::ALL.iter().map(|measure| measure.name()).collect(),
         ),
     ];
     let lists = lists

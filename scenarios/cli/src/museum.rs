@@ -30,7 +30,7 @@ pub(crate) struct MuseumArguments {
     #[arg(long = "for", value_name = "TIME", default_value = "60s")]
     time: Time,
     /// The first seed.
-    #[arg(long = "seed", alias = "from", value_name = "N", default_value_t = 0)]
+    #[arg(long = "seed", value_name = "N", default_value_t = 0)]
     from: u64,
     /// Also search with uniformly random faults.
     #[arg(long)]

@@ -48,7 +48,7 @@ pub(crate) struct RehearseArguments {
     set: Vec<String>,
     /// Limits for all failures of the cluster as it is, such as 'outage < 30s, loss <= 1s'. The exit code is 100 if one
     /// is missed. The plan then has only repairs, and changes that help to meet them.
-    #[arg(long = "expect", aliases = ["slo", "require"], value_name = "LIMITS", value_parser = |text: &str| parse_limits(text).map(Limits))]
+    #[arg(long = "expect", value_name = "LIMITS", value_parser = |text: &str| parse_limits(text).map(Limits))]
     require: Vec<Limits>,
     /// Only run the failures, and look for no plan.
     #[arg(long)]

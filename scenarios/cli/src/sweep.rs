@@ -59,7 +59,7 @@ pub(crate) struct SweepArguments {
     #[arg(long, value_name = "N|A..B")]
     seeds: Option<Seeds>,
     /// The objectives, for example "write-gap p99 < 10s, false-failovers < 0.01/day".
-    #[arg(long = "expect", aliases = ["slo", "require"], value_name = "LIMITS")]
+    #[arg(long = "expect", value_name = "LIMITS")]
     slo: Vec<String>,
     /// The number of masters that really fail per cluster and year, for the yearly costs; 12 by
     /// default.
@@ -270,16 +270,8 @@ pub(super) fn shard(option: Option<Shard>) -> Result<Shard, Exit> {
 /// The folder depends on the drill and on what is varied. So the same command continues an
 /// interrupted sweep, and different sweeps do not collide.
 fn default_folder(sweep: &Sweep) -> PathBuf {
-    let folder = |digest: String| {
-        let name = format!(
-            "{}-sweep-{digest}",
-            redrill::internal::file_name(sweep.name())
-        );
-        Path::new("redrill-out").join(name)
-    };
-    let mut old = sweep.old_digests().into_iter().map(folder);
-    old.find(|folder| folder.exists())
-        .unwrap_or_else(|| folder(sweep.digest()))
+    let drill = redrill::internal::file_name(sweep.name());
+    Path::new("redrill-out").join(format!("{drill}-sweep-{}", sweep.digest()))
 }
 
 /// Why some runs of a sweep are missing.

@@ -132,7 +132,7 @@ impl Drill {
 
     fn keep_if_worse(&self, worst: &Mutex<Option<Kept>>, seen: &Seen<'_>) {
         let run = seen.run;
-        if Assessment::new([run.summary], &run.all_expectations()).outcome() == DrillOutcome::Pass {
+        if Assessment::new([run.summary], run.expectations).outcome() == DrillOutcome::Pass {
             return;
         }
         let mut worst = worst.lock().unwrap_or_else(PoisonError::into_inner);

@@ -771,8 +771,8 @@ impl Drill {
                 "two clients are called {name:?}. Give each program its own name"
             )));
         }
-        for subject in scenario.subjects().values() {
-            if let Some(Clients::Named(name)) = &subject.clients
+        for limit in &scenario.expectations {
+            if let Some(Clients::Named(name)) = &limit.subject.clients
                 && !names.contains(&name.as_str())
             {
                 return Err(RunError::Threads(format!(

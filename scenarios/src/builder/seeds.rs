@@ -2,11 +2,11 @@
 //!
 //! Nothing here is generic, so the simulation is compiled in this crate and not in the user's, which may have no optimization.
 
+use redrill_sim::trace::Event;
 use std::sync::Arc;
 
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::live::{Setup, run_steered};
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::program::Program;
 use redrill_sim::run::add_own_ends;
 use redrill_sim::scenario::Scenario;
@@ -345,8 +345,8 @@ impl<'a> Batch<'a> {
         };
         let run = run.and_then(|mut run| {
             let endless = drill.endless_programs().into_iter();
-            let events = endless.map(|client| HiddenEvent::Endless { client });
-            HiddenEvent::add_after_load(&mut run.trace, events);
+            let events = endless.map(|client| Event::Endless { client });
+            run.trace.add_after_load(events);
             add_own_ends(&mut run, drill.scenario(), setup, &drill.own_ends)?;
             end.values = values::take(&mut run.trace);
             Ok(run)

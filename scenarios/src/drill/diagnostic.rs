@@ -39,10 +39,6 @@ pub struct InvalidDrill {
     /// At least one.
     pub errors: Vec<Diagnostic>,
     pub warnings: Vec<Diagnostic>,
-    /// The same as `errors`.
-    #[doc(hidden)]
-    #[deprecated(since = "0.2.0", note = "is now called `errors`")]
-    pub mistakes: Vec<Diagnostic>,
 }
 
 /// Colours and width of text output.
@@ -323,13 +319,8 @@ impl Diagnostic {
 
 impl InvalidDrill {
     /// At least one error.
-    #[allow(deprecated, reason = "the old field keeps its content")]
     pub(crate) fn new(errors: Vec<Diagnostic>, warnings: Vec<Diagnostic>) -> Self {
-        Self {
-            mistakes: errors.clone(),
-            errors,
-            warnings,
-        }
+        Self { errors, warnings }
     }
 
     pub(crate) fn one(diagnostic: Diagnostic) -> Self {

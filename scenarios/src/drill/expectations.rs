@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use redrill_sim::scenario::subject::{Clients, Subject};
-use redrill_sim::scenario::{AnyMeasure, Cluster, Comparison, Expectation, Per, Statistic, Unit};
+use redrill_sim::scenario::{Cluster, Comparison, Expectation, Measure, Per, Statistic, Unit};
 
 use super::diagnostic::Draft;
 use super::read::{Context, FromNode, OneOrMany};
@@ -12,11 +12,11 @@ use super::suggest::did_you_mean;
 use super::tree::{Entry, Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
-pub(crate) fn measure_of(name: &str) -> Option<AnyMeasure> {
+pub(crate) fn measure_of(name: &str) -> Option<Measure> {
     if name == "outage" {
-        return Some(AnyMeasure::CoverageGap);
+        return Some(Measure::CoverageGap);
     }
-    AnyMeasure::ALL
+    Measure::ALL
         .iter()
         .copied()
         .find(|measure| measure.name() == name)
@@ -27,8 +27,7 @@ pub(crate) fn is_measure(name: &str) -> bool {
 }
 
 pub(crate) struct WrittenLimit {
-    pub(crate) limit: Expectation<AnyMeasure>,
-    pub(crate) subject: Subject,
+    pub(crate) limit: Expectation,
     pub(crate) span: Span,
 }
 
@@ -118,9 +117,9 @@ fn read_measure(entry: &Entry, subject: &Subject, context: &mut Context<'_>) -> 
             Ok(mut limit) => {
                 limit.line = context.sources.line(line.span);
                 limit.text += &subject.suffix();
+                limit.subject = subject.clone();
                 limits.push(WrittenLimit {
                     limit,
-                    subject: subject.clone(),
                     span: line.span,
                 });
             }
@@ -133,17 +132,13 @@ fn read_measure(entry: &Entry, subject: &Subject, context: &mut Context<'_>) -> 
     limits
 }
 
-fn measure_in(entry: &Entry, subject: &Subject) -> Result<AnyMeasure, Box<Draft>> {
+fn measure_in(entry: &Entry, subject: &Subject) -> Result<Measure, Box<Draft>> {
     let Spanned { value: name, span } = &entry.key;
-    let fits = |measure: &AnyMeasure| {
+    let fits = |measure: &Measure| {
         (subject.clients.is_none() || measure.is_of_client())
             && (subject.shard.is_none() || measure.is_of_shard())
     };
-    let names = AnyMeasure::ALL
-        .iter()
-        .copied()
-        .filter(fits)
-        .map(AnyMeasure::name);
+    let names = Measure::ALL.iter().copied().filter(fits).map(Measure::name);
     let unknown = Draft::error(
         format!("unknown measure `{name}` in [expect]"),
         *span,
@@ -177,10 +172,7 @@ fn measure_in(entry: &Entry, subject: &Subject) -> Result<AnyMeasure, Box<Draft>
 const USAGE: &str = "write a statistic, a comparison and a bound, as in \"p(99) < 10s\" or \
                      \"count == 0\"";
 
-pub(super) fn parse(
-    text: &str,
-    measure: AnyMeasure,
-) -> Result<Expectation<AnyMeasure>, ParseError> {
+pub(super) fn parse(text: &str, measure: Measure) -> Result<Expectation, ParseError> {
     let (comparison, symbol) = comparison(text, USAGE)?;
     let bound_text = text[symbol.end..].trim();
     // Without a statistic, each value must meet the limit.
@@ -199,6 +191,7 @@ pub(super) fn parse(
         .map_err(|error| error.shifted(bound_at, bound_text.len()))?;
     Ok(Expectation {
         measure,
+        subject: Default::default(),
         statistic,
         comparison,
         bound,
@@ -274,7 +267,7 @@ fn statistic(text: &str) -> Result<Statistic, ParseError> {
 }
 
 /// Parses a bound into the unit of [`Expectation::bound`].
-fn bound(text: &str, statistic: Statistic, measure: AnyMeasure) -> Result<f64, ParseError> {
+fn bound(text: &str, statistic: Statistic, measure: Measure) -> Result<f64, ParseError> {
     if text.is_empty() {
         return Err(ParseError::new(
             "this expectation has no bound",
@@ -314,8 +307,8 @@ pub(super) fn number(text: &str, label: &str) -> Result<f64, ParseError> {
 mod tests {
     use super::*;
 
-    fn time(text: &str) -> Result<Expectation<AnyMeasure>, ParseError> {
-        parse(text, AnyMeasure::FailoverTime)
+    fn time(text: &str) -> Result<Expectation, ParseError> {
+        parse(text, Measure::FailoverTime)
     }
 
     #[test]
@@ -331,11 +324,11 @@ mod tests {
 
     #[test]
     fn a_bound_is_in_the_unit_of_its_measure() {
-        let share = |text| parse(text, AnyMeasure::FailedOperations);
+        let share = |text| parse(text, Measure::FailedOperations);
         assert_eq!(share("max < 5%").unwrap().bound, 0.05);
         assert_eq!(share("max < 0.05").unwrap().bound, 0.05);
         assert!(share("count == 0").is_err());
-        let count = |text| parse(text, AnyMeasure::LostAckedWrites);
+        let count = |text| parse(text, Measure::LostAckedWrites);
         assert_eq!(count("max <= 600").unwrap().bound, 600.0);
         assert!(count("max <= 6s").is_err());
         assert!(time("max < 5").is_err());

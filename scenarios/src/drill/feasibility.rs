@@ -78,8 +78,9 @@ pub(super) fn warn_if_infeasible(checked: &Checked, diagnostics: &mut Diagnostic
         .zip(&checked.expectation_spans);
     for (expectation, span) in pairs {
         // The fault may not concern the client or the shard that a limit names.
-        let has_subject = checked.scenario.subjects().contains_key(&expectation.text);
-        if has_subject || !waits_for_protocol(expectation, &checked.scenario) {
+        if !expectation.subject.is_whole_run()
+            || !waits_for_protocol(expectation, &checked.scenario)
+        {
             continue;
         }
         if let Some(range) = expected_range(

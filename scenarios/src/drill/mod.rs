@@ -34,7 +34,6 @@ pub(crate) mod text_file;
 mod tree;
 pub(crate) mod units;
 pub(crate) mod unknown;
-pub(crate) mod unused;
 mod validate;
 pub(crate) mod values;
 mod weather_traces;

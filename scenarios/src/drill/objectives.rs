@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use indexmap::IndexMap;
 use redrill_reports::sweep::{Goal, GoalStatistic, PERIODS};
-use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic, Unit};
+use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic, Unit};
 
 use super::expectations;
 use super::suggest::did_you_mean;
@@ -13,7 +13,7 @@ use super::units::{Duration, FromText, ParseError};
 const USAGE: &str = "write limits such as \"write-gap p99 < 10s, false-failovers < 0.01/day\"";
 
 /// Parses one or more objectives separated by commas.
-pub(crate) fn parse(text: &str) -> Result<Vec<Goal<AnyMeasure>>, ParseError> {
+pub(crate) fn parse(text: &str) -> Result<Vec<Goal>, ParseError> {
     let mut goals = Vec::new();
     let mut start = 0;
     for piece in text.split(',') {
@@ -49,7 +49,7 @@ pub fn limits_as_overrides(lists: &[String]) -> Vec<String> {
         .collect()
 }
 
-fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
+fn goal(text: &str) -> Result<Goal, ParseError> {
     if text.trim().is_empty() {
         return Err(ParseError::new("empty objective", "expected an objective").help(USAGE));
     }
@@ -63,7 +63,7 @@ fn goal(text: &str) -> Result<Goal<AnyMeasure>, ParseError> {
 }
 
 /// What follows the name of a measure: a rate, or an upper limit as in `[expect]`.
-pub(crate) fn upper_limit(text: &str, measure: AnyMeasure) -> Result<Goal<AnyMeasure>, ParseError> {
+pub(crate) fn upper_limit(text: &str, measure: Measure) -> Result<Goal, ParseError> {
     let (comparison, symbol) = expectations::comparison(text, USAGE)?;
     let (written, bound_text) = (text[..symbol.start].trim(), text[symbol.end..].trim());
     let comparison = match comparison {
@@ -118,13 +118,13 @@ pub(crate) fn name_in(text: &str) -> Range<usize> {
 }
 
 /// The measure at the start of an objective, and the range of its name.
-fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
+fn measure(text: &str) -> Result<(Measure, Range<usize>), ParseError> {
     let Range { start, end } = name_in(text);
     let name = &text[start..end];
     match expectations::measure_of(name) {
         Some(measure) => Ok((measure, start..end)),
         None => {
-            let names = AnyMeasure::ALL.iter().copied().map(AnyMeasure::name);
+            let names = Measure::ALL.iter().copied().map(Measure::name);
             let error = ParseError::new(format!("unknown measure `{name}`"), "not a measure")
                 .at(start..end.max(start + 1));
             Err(match did_you_mean(name, names) {
@@ -135,7 +135,7 @@ fn measure(text: &str) -> Result<(AnyMeasure, Range<usize>), ParseError> {
     }
 }
 
-fn statistic(limit: &Expectation<AnyMeasure>, text: &str) -> Result<GoalStatistic, ParseError> {
+fn statistic(limit: &Expectation, text: &str) -> Result<GoalStatistic, ParseError> {
     match limit.statistic {
         Statistic::Median => Ok(GoalStatistic::Quantile(0.5)),
         Statistic::Percentile(percent) if percent > 0.0 && percent < 100.0 => {
@@ -157,7 +157,7 @@ fn statistic(limit: &Expectation<AnyMeasure>, text: &str) -> Result<GoalStatisti
 }
 
 /// Parses a rate such as `0.01/day`.
-fn rate(text: &str, slash: usize, measure: AnyMeasure) -> Result<(GoalStatistic, f64), ParseError> {
+fn rate(text: &str, slash: usize, measure: Measure) -> Result<(GoalStatistic, f64), ParseError> {
     if !measure.adds_up() {
         return Err(ParseError::new(
             format!("`{}` has no rate", measure.name()),
@@ -189,7 +189,7 @@ fn rate(text: &str, slash: usize, measure: AnyMeasure) -> Result<(GoalStatistic,
     Ok((GoalStatistic::PerDay, amount / days))
 }
 
-const fn example(measure: AnyMeasure) -> &'static str {
+const fn example(measure: Measure) -> &'static str {
     match measure.unit() {
         Unit::Time => "10s",
         Unit::Number => "10",
@@ -202,7 +202,7 @@ const fn example(measure: AnyMeasure) -> &'static str {
 mod tests {
     use super::*;
 
-    fn one(text: &str) -> Goal<AnyMeasure> {
+    fn one(text: &str) -> Goal {
         let mut goals = parse(text).unwrap_or_else(|error| panic!("{text}: {error:?}"));
         assert_eq!(goals.len(), 1);
         goals.remove(0)
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn an_objective_is_a_measure_and_a_limit() {
         let goals = parse("write-gap p99 < 10s, false-failovers < 0.01/day").unwrap();
-        assert_eq!(goals[0].measure, AnyMeasure::WriteGap);
+        assert_eq!(goals[0].measure, Measure::WriteGap);
         assert_eq!(goals[0].statistic, GoalStatistic::Quantile(0.99));
         assert_eq!(goals[0].bound, 10_000.0);
         assert_eq!(goals[1].statistic, GoalStatistic::PerDay);

@@ -59,12 +59,13 @@ pub(super) fn allows_failovers(scenario: &Scenario) -> bool {
 
 /// The obstacle to the failover after the first step, unless the drill expects none.
 pub(super) fn obstacle(scenario: &Scenario) -> Option<Obstacle> {
-    let (index, step) =
-        first_step(scenario).filter(|(index, _)| !scenario.accepts_any_outcome(*index))?;
+    let (index, step) = first_step(scenario)?;
     let timeout_us = scenario.config.node_timeout_us();
     let brief_us = step.length_us().filter(|it| *it < timeout_us);
     let (sentence, rule) = match (step.expectation, brief_us) {
-        (Some(StepExpectation::NoFailover), _) | (None, Some(_)) => return None,
+        (Some(StepExpectation::NoFailover | StepExpectation::Any), _) | (None, Some(_)) => {
+            return None;
+        }
         (Some(StepExpectation::Failover), Some(lasts_us)) => {
             // A node that loads its data, or meets a further fault, can stay away for longer.
             let loads_data =
@@ -158,7 +159,7 @@ fn first_step(scenario: &Scenario) -> Option<(usize, &Step)> {
     let (_, index, step) = timed.min_by_key(|it| (it.0, it.1))?;
     let is_helped = scenario
         .actions()
-        .any(|it| it.open().is_task() && !it.is_waiting())
+        .any(|it| it.is_task() && !it.is_waiting())
         || !scenario.deployment.supervisors.is_empty();
     let is_damaged = steps().any(|it| it.1.trigger == Trigger::Before && !it.1.action.is_waiting());
     (!is_helped && !is_damaged && scenario.weather.is_calm()).then_some((index, step))

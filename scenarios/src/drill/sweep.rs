@@ -5,7 +5,6 @@ use std::ops::Range;
 
 use redrill_reports::summary::ON_CLUSTER;
 use redrill_reports::sweep::Goal;
-use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::scenario::passwords;
 
 use super::diagnostic::{Diagnostics, Draft};
@@ -24,7 +23,7 @@ pub(crate) struct SweepTable {
     /// The seeds that each configuration runs.
     pub(crate) seeds: Option<Range<u64>>,
     /// The objectives of `slo`.
-    pub(crate) goals: Vec<Goal<AnyMeasure>>,
+    pub(crate) goals: Vec<Goal>,
     /// Number of masters that really fail per year.
     pub(crate) failures_per_year: Option<f64>,
 }
@@ -46,7 +45,7 @@ pub(crate) struct Arguments {
     /// Each `--set` with several values, and `--engine`.
     pub(crate) axes: Vec<Axis>,
     /// The objectives of `--expect`.
-    pub(crate) goals: Vec<Goal<AnyMeasure>>,
+    pub(crate) goals: Vec<Goal>,
 }
 
 impl Axis {

@@ -13,10 +13,6 @@ use crate::drill::InvalidDrill;
 use crate::run::RunDrillError;
 use redrill_reports::summary::DrillOutcome;
 
-#[doc(hidden)]
-#[deprecated(since = "0.2.0", note = "is now called `CalibrationError`")]
-pub type NotSimulated = CalibrationError;
-
 /// An error that prevented the simulation of a measured cell.
 #[derive(Debug, thiserror::Error)]
 pub enum CalibrationError {

@@ -225,7 +225,7 @@ fn scenario(drill: &Scenario, from: Engine, to: Engine, order: Order) -> Scenari
         }
     }
     scenario.weather = Weather::default();
-    scenario.set_expectations(&[]);
+    scenario.expectations.clear();
     let data_us = scenario.config.data_speed.copy_time_us(scenario.cold_bytes);
     let timeout_us = scenario.config.node_timeout_us();
     let mut plan = Plan {
@@ -331,6 +331,7 @@ impl Plan {
             optional: true,
             while_forming: false,
             line: 0,
+            number: None,
         });
         self.at_us += takes_us;
     }

@@ -171,7 +171,7 @@ impl Alarm {
         let alarm = |violations: Vec<&Violation>| {
             let first = violations.first()?;
             let kind = AlarmKind::Broken(first.code);
-            let identity = Identity::of(findings.check_of(first)?, first, trace)?;
+            let identity = Identity::of(first.check, first, trace)?;
             let words = match identity.crashed_function() {
                 Some(function) => format!("{}, in {function}", first.words),
                 None => first.words.clone(),
@@ -206,14 +206,14 @@ fn by_problem<'a>(trace: &Trace, findings: &'a Findings) -> Vec<Vec<&'a Violatio
     let mut indexes = FxHashMap::default();
     let mut has_crashed = false;
     for violation in &findings.violations {
-        let is_crash = violation.check == Some(Check::NoCrash);
+        let is_crash = violation.check == Check::NoCrash;
         let is_own = is_crash || defect_of(violation, trace).is_some();
         has_crashed |= is_crash;
         if has_crashed && !is_own && violation.code == Invariant::C {
             continue;
         }
         let id = is_own.then(|| {
-            let identity = Identity::of(findings.check_of(violation)?, violation, trace)?;
+            let identity = Identity::of(violation.check, violation, trace)?;
             Some(identity.to_string())
         });
         let index = *indexes

@@ -210,7 +210,7 @@ fn has_refused_all_writes(trace: &Trace) -> bool {
         let Event::Operation(operation) = &record.event else {
             return None;
         };
-        operation.write.map(|_| operation.outcome)
+        operation.write().map(|_| operation.outcome)
     });
     let mut outcomes = outcomes.peekable();
     outcomes.peek().is_some() && outcomes.all(|outcome| outcome != Outcome::Ok)

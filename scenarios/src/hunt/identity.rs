@@ -6,7 +6,7 @@ use std::fmt;
 
 use redrill_node::Fact;
 use redrill_reports::measures::programs::{Problem, ProblemKind};
-use redrill_sim::checkers::{AnyCheck, Violation};
+use redrill_sim::checkers::{Check, Violation};
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
 use redrill_sim::log::output::without_level;
@@ -33,7 +33,7 @@ pub(super) enum Identity {
     TwoMajorities,
     /// An acknowledged write is lost without an allowed cause.
     Loss(Occasion),
-    Broken(AnyCheck),
+    Broken(Check),
     Panic(String),
     EndlessLoop,
     NotFormed,
@@ -109,7 +109,7 @@ impl Occasion {
 }
 
 impl Identity {
-    pub(super) fn of(check: AnyCheck, violation: &Violation, trace: &Trace) -> Option<Self> {
+    pub(super) fn of(check: Check, violation: &Violation, trace: &Trace) -> Option<Self> {
         let before = violation
             .evidence
             .last()
@@ -117,16 +117,16 @@ impl Identity {
         let before = before.unwrap_or_default();
         Some(match (check, before.last().map(|record| &record.event)) {
             (_, Some(Event::Defect(defect))) => Self::Defect(defect.kind),
-            (AnyCheck::NoCrash, Some(Event::Node { node, fact })) => Self::Crash {
+            (Check::NoCrash, Some(Event::Node { node, fact })) => Self::Crash {
                 report: fact.crash()?,
                 function: crashed_function(*node, before),
             },
-            (AnyCheck::Recovery, Some(Event::Examined(_))) => {
+            (Check::Recovery, Some(Event::Examined(_))) => {
                 Self::NotRecovered(last_state(before).map_or(Damage::Other, Damage::of))
             }
             (_, Some(Event::Examined(examined))) => Self::SlowExam(examined.task),
-            (AnyCheck::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
-            (AnyCheck::LossCause, _) => Self::Loss(Occasion::of(violation, trace)),
+            (Check::Election, _) if has_two_majorities(violation, before) => Self::TwoMajorities,
+            (Check::LossCause, _) => Self::Loss(Occasion::of(violation, trace)),
             _ => Self::Broken(check),
         })
     }

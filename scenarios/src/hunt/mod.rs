@@ -20,6 +20,7 @@ mod identity;
 mod incidents;
 mod known;
 mod limits;
+mod migrate;
 mod museum;
 mod programs;
 mod real;
@@ -169,6 +170,9 @@ pub struct Reason {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct HuntReport {
     pub schema_version: u32,
+    /// Whether it searched for faults with which a program fails.
+    #[serde(default)]
+    pub is_of_programs: bool,
     /// Time of all machines together, s.
     pub took_s: f64,
     /// In real servers, or else in built-in nodes without the known bugs.
@@ -225,13 +229,7 @@ pub struct HuntReport {
 }
 
 /// Version of the format of `hunt.json`.
-const SCHEMA_VERSION: u32 = 1;
-
-/// The same for a hunt with programs. In version 2, its drills had other numbers. Version 3 has no `pairs`.
-const SCHEMA_VERSION_OF_PROGRAMS: u32 = 5;
-
-/// Up to this version, it has the commands of its programs, which can contain secrets.
-const LAST_VERSION_WITH_COMMANDS: u32 = 4;
+const SCHEMA_VERSION: u32 = 6;
 
 impl HuntReport {
     /// Without the time and the servers.
@@ -239,7 +237,7 @@ impl HuntReport {
     pub fn of_programs(found: &ProgramHunted) -> Self {
         let regression = found.failures.iter().filter(|it| it.number.is_none());
         Self {
-            schema_version: SCHEMA_VERSION_OF_PROGRAMS,
+            is_of_programs: true,
             hunted: found.hunted.clone(),
             tolerated: found.tolerated.clone(),
             faults: Some(found.faults.clone()),
@@ -255,23 +253,13 @@ impl HuntReport {
         }
     }
 
-    /// Whether it searched for faults with which a program fails.
-    #[must_use]
-    pub const fn is_of_programs(&self) -> bool {
-        self.schema_version > SCHEMA_VERSION
-    }
-
     /// The seed with which the drill of this number has run.
     #[must_use]
     pub fn seed_of_drill(&self, number: u64) -> u64 {
-        const DRILLS_PER_SEED_IN_0_5: u64 = 48;
-        if let Some(seed) = self.drill_seeds.get(&number) {
-            return *seed;
-        }
-        match self.schema_version {
-            3.. => programs::seed_of_drill(number),
-            2 => number - number % DRILLS_PER_SEED_IN_0_5,
-            _ => number,
+        match self.drill_seeds.get(&number) {
+            Some(seed) => *seed,
+            None if self.is_of_programs => programs::seed_of_drill(number),
+            None => number,
         }
     }
 
@@ -280,21 +268,14 @@ impl HuntReport {
     /// # Errors
     /// [`BadResults`] if it is something else, or if a newer version of redrill wrote it.
     pub fn read(report: serde_json::Value) -> Result<Self, BadResults> {
-        check_version(&report, SCHEMA_VERSION_OF_PROGRAMS)?;
-        let mut report: Self = serde_json::from_value(report).map_err(BadResults::Malformed)?;
-        if report.schema_version <= LAST_VERSION_WITH_COMMANDS {
-            for [option, value] in report.server_arguments.as_chunks_mut().0 {
-                if option == "--client" {
-                    "...".clone_into(value);
-                }
-            }
-        }
-        Ok(report)
+        check_version(&report, SCHEMA_VERSION)?;
+        let report = serde_json::from_value(report).map_err(BadResults::Malformed)?;
+        Ok(migrate::report(report))
     }
 
     /// Adds the results of another machine.
     pub fn merge(&mut self, other: Self) {
-        self.schema_version = self.schema_version.max(other.schema_version);
+        self.is_of_programs |= other.is_of_programs;
         self.took_s += other.took_s;
         self.hunted.merge(other.hunted);
         self.released.merge(other.released);
@@ -337,7 +318,7 @@ impl HuntReport {
         let baseline = |report: &Self| report.baseline.clone().map(|it| it.servers);
         self.servers == other.servers
             && baseline(self) == baseline(other)
-            && self.is_of_programs() == other.is_of_programs()
+            && self.is_of_programs == other.is_of_programs
             && self.client_hashes == other.client_hashes
     }
 
@@ -354,9 +335,7 @@ impl HuntReport {
             runs, inconclusive, ..
         } = self.hunted;
         let is_late = matches!(&self.baseline, Some(baseline) if baseline.out_of_time);
-        !self.interrupted
-            && !is_late
-            && (runs == 0 && !self.is_of_programs() || inconclusive < runs)
+        !self.interrupted && !is_late && (runs == 0 && !self.is_of_programs || inconclusive < runs)
     }
 }
 
@@ -364,6 +343,7 @@ impl Default for HuntReport {
     fn default() -> Self {
         Self {
             schema_version: SCHEMA_VERSION,
+            is_of_programs: false,
             took_s: 0.0,
             hunted: Hunted::default(),
             released: Hunted::default(),

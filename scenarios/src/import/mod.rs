@@ -19,6 +19,4 @@ pub use read::answers::NodeAnswers;
 pub use read::error::ImportError;
 #[doc(hidden)]
 pub use read::kubernetes::Kubernetes;
-#[allow(deprecated, reason = "the old name stays")]
-pub use read::settings::SETTINGS;
 pub use read::settings::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeSettings, settings};

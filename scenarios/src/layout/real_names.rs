@@ -6,7 +6,7 @@ use std::sync::Arc;
 use redrill_reports::diagnostics::RealNames;
 use redrill_reports::diagnostics::naming::{Identity, is_name_of_role};
 use redrill_sim::client::operator::Placeholder;
-use redrill_sim::scenario::{AnyAction, Scenario};
+use redrill_sim::scenario::{Scenario, StepAction};
 use serde_json::Value;
 
 use super::Layout;
@@ -79,9 +79,9 @@ pub(crate) fn with_real_names(scenario: &Scenario, names: &RealNames) -> Option<
         *node = names.of(node).to_owned();
     }
     for step in &mut renamed.steps {
-        let mut action = serde_json::to_value(step.action.open()).ok()?;
+        let mut action = serde_json::to_value(&step.action).ok()?;
         rename_in_action(&mut action, names);
-        step.action = serde_json::from_value::<AnyAction>(action).ok()?.into();
+        step.action = serde_json::from_value::<StepAction>(action).ok()?;
     }
     Some(renamed)
 }

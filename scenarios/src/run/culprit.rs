@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use redrill_node::Bug;
 use redrill_reports::measures::{Blame, Measures, OutageReason, ShardOutage};
 use redrill_reports::summary::RunSummary;
-use redrill_sim::checkers::{AnyCheck, Invariant, check};
+use redrill_sim::checkers::{Check, Invariant, check};
 use redrill_sim::scenario::Scenario;
 use redrill_sim::trace::Trace;
 use redrill_sim::{WorldKind, run};
@@ -121,14 +121,10 @@ impl Suspects<'_> {
         let run = run(self.scenario, self.seed, WorldKind::Event);
         let findings = run.map(|run| check(&run.trace)).unwrap_or_default();
         let violations = &findings.violations;
-        let broken = || {
-            violations
-                .iter()
-                .filter_map(|violation| findings.check_of(violation))
-        };
-        let own: Vec<AnyCheck> = broken().filter(|it| it.invariant() == code).collect();
+        let broken = || violations.iter().map(|violation| violation.check);
+        let own: Vec<Check> = broken().filter(|it| it.invariant() == code).collect();
         let can_cause = |bug: &Bug| {
-            let explains = |it: &AnyCheck| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
+            let explains = |it: &Check| is_symptom(*it, *bug) || CONSEQUENCES.contains(it);
             broken().any(|it| is_symptom(it, *bug)) && !own.is_empty() && own.iter().all(explains)
         };
         self.bugs().filter(can_cause).collect()
@@ -136,7 +132,7 @@ impl Suspects<'_> {
 
     /// Whether a known bug lets a server of the drill crash.
     pub(crate) fn can_crash(&self) -> bool {
-        self.bugs().any(|bug| is_symptom(AnyCheck::NoCrash, bug))
+        self.bugs().any(|bug| is_symptom(Check::NoCrash, bug))
     }
 
     /// The candidates without which the invariant holds, the likeliest cause first. Any fix that shifts the timing removes a
@@ -176,11 +172,11 @@ impl Suspects<'_> {
 }
 
 /// The checks of results, which any earlier mistake can break.
-const CONSEQUENCES: &[AnyCheck] = &[
-    AnyCheck::LossCause,
-    AnyCheck::Recovery,
-    AnyCheck::Exam,
-    AnyCheck::SlotMove,
+const CONSEQUENCES: &[Check] = &[
+    Check::LossCause,
+    Check::Recovery,
+    Check::Exam,
+    Check::SlotMove,
 ];
 
 /// Whether a known bug breaks a check by itself. None does for a check that is not listed here.
@@ -188,38 +184,38 @@ const CONSEQUENCES: &[AnyCheck] = &[
     clippy::wildcard_enum_match_arm,
     reason = "a new check has no known bug"
 )]
-fn is_symptom(check: AnyCheck, bug: Bug) -> bool {
+fn is_symptom(check: Check, bug: Bug) -> bool {
     let invites = [Bug::MeetsUnheardNodes, Bug::GreetsNewOwner].contains(&bug);
     let crashes = [Bug::ReplicatesReset, Bug::ExitsWithoutMaster].contains(&bug);
     let is_listed = breaks(bug, check.invariant());
     match check {
-        AnyCheck::Invitation => invites,
-        AnyCheck::NoCrash => crashes,
-        AnyCheck::Successor => bug == Bug::PromotesItself,
+        Check::Invitation => invites,
+        Check::NoCrash => crashes,
+        Check::Successor => bug == Bug::PromotesItself,
         // A master that still imports a slot ignores the successor of its source, and never serves again.
-        AnyCheck::Exam => is_listed || bug == Bug::ForgetsOpenSlots,
+        Check::Exam => is_listed || bug == Bug::ForgetsOpenSlots,
         // What makes a failover slow, or the owner of a slot wrong, can also last for good.
-        AnyCheck::Recovery => {
+        Check::Recovery => {
             (is_listed || breaks(bug, Invariant::L) || breaks(bug, Invariant::S))
                 && !invites
                 && !crashes
         }
-        AnyCheck::Lineage | AnyCheck::SameKeys => {
+        Check::Lineage | Check::SameKeys => {
             [Bug::HistoryOutlivesReset, Bug::KeepsLostKeys].contains(&bug)
         }
-        AnyCheck::NextElection | AnyCheck::Refusal => [
+        Check::NextElection | Check::Refusal => [
             Bug::LoserWaits,
             Bug::RefusesSilently,
             Bug::KeepsEpochInTakeover,
         ]
         .contains(&bug),
-        AnyCheck::OneVote
-        | AnyCheck::VoteIsSaved
-        | AnyCheck::Election
-        | AnyCheck::EpochsGrow
-        | AnyCheck::FailQuorum
-        | AnyCheck::SlotMove
-        | AnyCheck::LossCause => is_listed,
+        Check::OneVote
+        | Check::VoteIsSaved
+        | Check::Election
+        | Check::EpochsGrow
+        | Check::FailQuorum
+        | Check::SlotMove
+        | Check::LossCause => is_listed,
         _ => false,
     }
 }

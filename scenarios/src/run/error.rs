@@ -6,8 +6,6 @@ use redrill_reports::summary::SEED_VARIABLE;
 use redrill_sim::RunError;
 use redrill_sim::limits::RUNS;
 
-use crate::drill::unused::Unused;
-
 /// An error that prevented a drill from running.
 #[derive(Clone, PartialEq, thiserror::Error)]
 pub enum RunDrillError {
@@ -19,10 +17,6 @@ pub enum RunDrillError {
     BadSeed(String),
     #[error(transparent)]
     Run(#[from] RunError),
-    #[doc(hidden)]
-    #[deprecated(since = "0.2.0", note = "is now called `Run`")]
-    #[error("{0}")]
-    Impossible(Unused<RunError>),
 }
 
 redrill_sim::debug_as_display!(RunDrillError);

@@ -1,11 +1,10 @@
 //! One run that has ended, and its report.
 
-use redrill_reports::expectations::{EvaluatedExpectation, all_of_run};
+use redrill_reports::expectations::EvaluatedExpectation;
 use redrill_reports::html::{self, RunReport};
 use redrill_reports::measures::Story;
 use redrill_reports::summary::{Assessment, RunSummary, explanations};
 use redrill_sim::checkers::Findings;
-use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Trace;
 
 /// The result of one run. It is passed to the callback of [`Drill::run_with`](crate::Drill::run_with) on the thread that
@@ -18,22 +17,13 @@ pub struct FinishedRun<'a> {
     pub trace: Option<&'a Trace>,
     /// Results of the invariant checkers; `None` if the run did not finish.
     pub findings: Option<&'a Findings>,
-    /// The drill's expectations, evaluated for this run only. See also [`Self::all_expectations`].
+    /// The drill's expectations, evaluated for this run only.
     pub expectations: &'a [EvaluatedExpectation],
     /// The command that reproduces this run.
     pub command: &'a str,
 }
 
 impl FinishedRun<'_> {
-    /// [`Self::expectations`], and then the results for measures that are newer than release 0.5.
-    #[must_use]
-    pub fn all_expectations(&self) -> Vec<EvaluatedExpectation<AnyMeasure>> {
-        match self.trace.zip(self.summary.measures.as_ref()) {
-            Some((trace, measures)) => all_of_run(self.expectations, trace, measures),
-            None => Vec::new(),
-        }
-    }
-
     /// What happened to the acknowledged writes to a key; `None` if the run was aborted.
     #[must_use]
     pub fn story_of_key(&self, key: &str) -> Option<Story> {
@@ -63,7 +53,7 @@ impl FinishedRun<'_> {
     #[must_use]
     pub fn report_data<'b>(&'b self, explanations: &'b [String]) -> Option<RunReport<'b>> {
         Some(RunReport {
-            outcome: Assessment::new([self.summary], &self.all_expectations()).outcome(),
+            outcome: Assessment::new([self.summary], self.expectations).outcome(),
             explanations,
             trace: self.trace?,
             findings: self.findings?,

@@ -42,7 +42,7 @@ impl Descent {
                     .writes
                     .entry(operation.key)
                     .or_default()
-                    .extend(operation.write),
+                    .extend(operation.write()),
                 Event::Audited { key, found, node } => descent
                     .reads
                     .extend(node.map(|node| (*key, (node, *found)))),
@@ -84,7 +84,7 @@ impl Descent {
 
     /// Whether an acknowledged write is kept; `None` if we cannot tell. `has_moved` is about its slot.
     pub(crate) fn is_kept(&self, operation: &Operation, has_moved: bool) -> Option<bool> {
-        let write = operation.write?;
+        let write = operation.write()?;
         let read = self.reads.get(&operation.key);
         match read {
             Some((_, None)) => return Some(false),

@@ -186,7 +186,7 @@ impl Log {
                 node: operation.node,
                 slot,
                 shard: owner.unwrap() as u16,
-                is_write: operation.write.is_some(),
+                is_write: operation.write().is_some(),
                 outcome: operation.outcome,
                 is_kept: descent
                     .is_kept(operation, moved.contains(&slot))

@@ -140,17 +140,10 @@ impl Run {
             || self.field("more_lower_bounds").get(measure).is_some()
     }
 
-    /// The outcomes that a step accepts; none if it has no `expect`.
-    pub(crate) fn accepted(&self, step: u16) -> Vec<StepExpectation> {
-        let all = self
-            .trace
-            .header
-            .expected
-            .iter()
-            .flat_map(|expected| &expected.steps);
-        all.filter(|expected| expected.step == step)
-            .map(|expected| expected.expect)
-            .collect()
+    pub(crate) fn expectation(&self, step: u16) -> Option<StepExpectation> {
+        let steps = &self.trace.header.expected.as_ref()?.steps;
+        let expected = steps.iter().find(|expected| expected.step == step)?;
+        Some(expected.expect)
     }
 
     /// Only further runs show that, so a log does not.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill::sim::log::hidden_event::HiddenEvent;
+use redrill::sim::trace::{Access, Returned};
 use redrill::sim::trace::{Event, Operation, Outcome, Trace};
 
 use crate::run::Run;
@@ -58,19 +58,11 @@ pub(crate) fn check(run: &Run) {
 fn count(trace: &Trace) -> Counts {
     let mut writes: BTreeMap<u64, Vec<Write>> = BTreeMap::new();
     let mut reads: Vec<&Operation> = Vec::new();
-    let mut replies = BTreeMap::new();
     for record in &trace.records {
-        if let Some(HiddenEvent::Replies { reads, .. }) = record.event.hidden() {
-            replies.extend(
-                reads
-                    .iter()
-                    .map(|read| ((read.client, read.number), read.returned)),
-            );
-        }
         let Event::Operation(operation) = &record.event else {
             continue;
         };
-        match operation.write {
+        match operation.write() {
             Some(value) if operation.outcome == Outcome::Ok => {
                 writes.entry(operation.key).or_default().push(Write {
                     value,
@@ -91,9 +83,13 @@ fn count(trace: &Trace) -> Counts {
         let mut before = all
             .iter()
             .filter(|write| write.acknowledged_us < read.issued_us);
-        let Some(value) = replies[&(read.client, read.number)] else {
-            counts.missing += u64::from(before.next().is_some());
-            continue;
+        let value = match read.access {
+            Access::Read(Returned::Value(value)) => value,
+            Access::Read(Returned::NoKey) => {
+                counts.missing += u64::from(before.next().is_some());
+                continue;
+            }
+            unknown => panic!("a successful read has no reply: {unknown:?}"),
         };
         if let Some(source) = all.iter().find(|write| write.value == value) {
             counts.older += u64::from(before.any(|newer| source.acknowledged_us < newer.began_us));

@@ -14,11 +14,11 @@ const MOST_LINES: usize = 12;
 
 impl Run {
     pub(crate) fn stories(&self) -> &[Story] {
-        self.outcome.summary.runs[0]
+        &self.outcome.summary.runs[0]
             .measures
             .as_ref()
             .unwrap()
-            .stories()
+            .stories
     }
 
     /// A time of the log, as results have it.

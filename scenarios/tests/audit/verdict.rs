@@ -271,9 +271,11 @@ fn without_values(
 
 fn check_step_expectations(run: &Run) {
     for step in &run.result.steps {
-        let is_met = match run.accepted(step.step)[..] {
-            [StepExpectation::Failover] => Some(step.failovers > 0 && step.not_replaced.is_empty()),
-            [StepExpectation::NoFailover] => Some(step.failovers == 0),
+        let is_met = match run.expectation(step.step) {
+            Some(StepExpectation::Failover) => {
+                Some(step.failovers > 0 && step.not_replaced.is_empty())
+            }
+            Some(StepExpectation::NoFailover) => Some(step.failovers == 0),
             _ => None,
         };
         let expected = is_met.map(|is_met| if is_met { "met" } else { "missed" });
@@ -306,7 +308,7 @@ fn check_unexpected_outages(run: &Run) {
     } = run;
     let is_named =
         |line: &str, outage: &Outage| sentences::names(line).contains(&outage.shard.as_str());
-    let expects = |step: u16| !run.accepted(step).is_empty();
+    let expects = |step: u16| run.expectation(step).is_some();
     for line in &result.unexpected_outages {
         let fits = result.outages.iter().any(|outage| {
             let has_one_cause = log.only_fault(outage.span().to).is_some();

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::strategy::ValueTree;
 use redrill::Drill;
 use redrill::internal::{selector_words, tables};
-use redrill::sim::scenario::AnyMeasure;
+use redrill::sim::scenario::Measure;
 use redrill_sim::fault::FAULTS;
 use redrill_sim::fault::syntax::Type;
 use toml::Value;
@@ -117,7 +117,7 @@ fn language() -> BTreeSet<String> {
         all.extend(keys.iter().map(|key| below(path, key)));
     }
     all.extend(
-        AnyMeasure::ALL
+        Measure::ALL
             .iter()
             .map(|measure| format!("expect.{}", measure.name())),
     );

@@ -112,6 +112,7 @@ impl Cluster<'_> {
             optional: true,
             while_forming: false,
             line: 0,
+            number: None,
         })
     }
 

@@ -52,7 +52,7 @@ impl Writes {
                     change: ProcessChange::Crashed(_),
                     ..
                 } => drop(next_end_us.insert(*node, record.at_us)),
-                Event::Operation(done) if done.write.is_some() && done.outcome == Outcome::Ok => {
+                Event::Operation(done) if done.write().is_some() && done.outcome == Outcome::Ok => {
                     let end_us = done.node.and_then(|node| next_end_us.get(&node));
                     let mut write = write(record.at_us, done.slot);
                     write.is_in_last_moment =

@@ -85,7 +85,7 @@ fn a_story_names_a_second_step_only_if_that_has_mattered() {
         ("{ at = '5s', run = 'CLUSTER FAILOVER TAKEOVER', on = 'r1' }, { at = '1s', degrade = { between = ['m1', 'r1'], delay = '+400ms' } }".to_owned(), true),
     ] {
         let outcome = drill(&format!("step = [{steps}]")).simulate(&|_| ()).unwrap();
-        let mut events = outcome.summary.measures()[0].stories()[0].events.iter();
+        let mut events = outcome.summary.measures()[0].stories[0].events.iter();
         assert_eq!(events.any(|event| event.step == Some(1)), has_mattered, "{steps}\n{outcome}");
     }
 }
@@ -134,7 +134,7 @@ fn a_long_story_keeps_the_outage_of_other_shards_and_counts_all_lost_writes() {
         .simulate(&|_| ())
         .unwrap();
     let run = outcome.summary.measures()[0];
-    let losses = run.stories().iter().filter(|story| story.lost_writes > 0);
+    let losses = run.stories.iter().filter(|story| story.lost_writes > 0);
     let count = format!(
         "{} writes were acknowledged and then lost",
         run.lost_acked_writes
@@ -154,7 +154,7 @@ fn a_loss_has_the_events_of_its_failover_and_not_of_an_earlier_outage() {
         .unwrap();
     let run = outcome.summary.measures()[0];
     let loss = run
-        .stories()
+        .stories
         .iter()
         .find(|story| story.lost_writes > 0)
         .unwrap();

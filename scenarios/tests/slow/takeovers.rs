@@ -92,7 +92,7 @@ fn causes(obstacle: &Obstacle) -> BTreeSet<Because> {
 fn told(measures: &Measures, shard: &str) -> BTreeSet<Because> {
     let is_own = |outage: &usize| measures.outages[*outage].shard == shard;
     let stories = measures
-        .stories()
+        .stories
         .iter()
         .filter(|story| story.outages.iter().any(is_own));
     let events = stories.flat_map(|story| &story.events);

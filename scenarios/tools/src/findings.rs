@@ -71,11 +71,11 @@ pub fn share(
 
 fn is_shown_by(finding: Finding, run: &FinishedRun<'_>) -> bool {
     if finding.breaks.is_empty() {
-        return (run.all_expectations().iter()).any(|it| it.outcome == ExpectationOutcome::Missed);
+        return (run.expectations.iter()).any(|it| it.outcome == ExpectationOutcome::Missed);
     }
     run.findings.is_some_and(|findings| {
         let violations = findings.violations.iter();
-        let mut broken = violations.filter_map(|violation| findings.check_of(violation));
+        let mut broken = violations.map(|violation| violation.check);
         broken.any(|check| finding.breaks.contains(&check))
     })
 }

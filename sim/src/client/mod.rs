@@ -38,8 +38,6 @@ use pipeline::Pipeline;
 pub use redrill_node::key_digest;
 use writer::Writer;
 
-use crate::log::reads::Read;
-use crate::log::refusals::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation};
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::{Purpose, Streams};
@@ -103,12 +101,8 @@ pub enum ClientAction {
     },
     /// Close a connection, whether it is established or not. There is no answer.
     Close { connection: ConnectionId },
-    /// A read has succeeded. Its [`Self::Done`] follows at once.
-    Read(Read),
     /// An operation has ended. Its `node` is still the number of an address.
     Done(Operation),
-    /// The error of the operation that has just ended.
-    Refused(ErrorCode),
 }
 
 /// A key that a client wrote or tried to write.

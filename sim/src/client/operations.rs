@@ -8,8 +8,8 @@ use redrill_node::{
 use rustc_hash::FxBuildHasher;
 
 use super::{ClientAction, Setup, WrittenKey};
-use crate::log::reads::Read;
 use crate::log::trace::ClientNumber;
+use crate::log::trace::{Access, Returned};
 use crate::machine::rng::{Purpose, Stream};
 use crate::scenario::Keys;
 
@@ -78,26 +78,23 @@ pub(super) struct PlannedOperation {
     unsent: Option<CommandLine>,
     pub(super) key_digest: u64,
     pub(super) slot: Slot,
-    /// Digest of key and value; `None` for a read.
-    pub(super) write: Option<u64>,
+    pub(super) access: Access,
     /// Random bits that choose among the master and its replicas; `None`: only the master may
     /// answer.
     pub(super) replica_choice: Option<u64>,
 }
 
 impl PlannedOperation {
-    /// Reports what a read has returned. `reply` is no error.
-    pub(super) fn report_read(&self, client: ClientNumber, reply: &Reply) -> Option<ClientAction> {
-        let returned = match (self.write, reply) {
-            (None, Reply::Bulk(value)) => Some(write_digest_of(self.key_digest, value)),
-            (None, Reply::Nil) => None,
-            _ => return None,
+    /// Keeps what a read has returned. `reply` is no error.
+    pub(super) fn succeed(&mut self, reply: &Reply) {
+        let Access::Read(returned) = &mut self.access else {
+            return;
         };
-        Some(ClientAction::Read(Read {
-            client,
-            number: self.number,
-            returned,
-        }))
+        if let Reply::Bulk(value) = reply {
+            *returned = Returned::Value(write_digest_of(self.key_digest, value));
+        } else if *reply == Reply::Nil {
+            *returned = Returned::NoKey;
+        }
     }
 }
 
@@ -174,7 +171,7 @@ impl OperationGenerator {
             key_digest: digest,
             slot,
             replica_choice: (!is_write && self.read_from_replicas).then_some(choice),
-            write,
+            access: Access::new(write),
         }
     }
 
@@ -183,7 +180,7 @@ impl OperationGenerator {
     pub(super) fn command(&mut self, work: &mut PlannedOperation) -> CommandLine {
         work.unsent.take().unwrap_or_else(|| {
             let key = self.key(work.key_index);
-            match work.write {
+            match work.access.write() {
                 Some(_) => {
                     let value = self.value(work.number);
                     self.set(key, value)

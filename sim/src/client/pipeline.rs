@@ -13,7 +13,7 @@ use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{ErrorReply, Slots};
 use super::sources::Sources;
 use super::{ClientAction, ClientInput, Pace, Setup};
-use crate::log::refusals::ErrorCode;
+use crate::log::trace::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 use crate::machine::addresses::Addresses;
 use crate::machine::rng::Purpose;
@@ -310,7 +310,7 @@ impl Pipeline {
         };
         let Reply::Error(text) = reply else {
             task.node = Some(node);
-            if task.work.write.is_some() && self.wait_for_replicas > 0 {
+            if task.work.access.write().is_some() && self.wait_for_replicas > 0 {
                 task.error = ErrorCode::Wait;
                 let limits = [u64::from(self.wait_for_replicas), self.timeout_us / 1000];
                 let limits = limits.map(|limit| Word::from(limit.to_string()));
@@ -318,7 +318,7 @@ impl Pipeline {
                 let command = command.collect();
                 return self.ask(now_us, node, command, Asked::Wait(number), false, actions);
             }
-            actions.extend(task.work.report_read(self.number, reply));
+            task.work.succeed(reply);
             return self.finish(number, Outcome::Ok, actions);
         };
         let refusal = ErrorReply::of(text, &self.addresses);
@@ -447,7 +447,7 @@ impl Pipeline {
         let Some(task) = self.in_flight.get_mut(number) else {
             return;
         };
-        if up && task.work.write.is_some() {
+        if up && task.work.access.write().is_some() {
             return self.finish(number, Outcome::Lost, actions);
         }
         task.last = if up {
@@ -472,16 +472,14 @@ impl Pipeline {
             client: self.number,
             number,
             issued_us: task.issued_us,
-            write: task.work.write,
+            access: task.work.access,
             key: task.work.key_digest,
             slot: task.work.slot,
             node: task.node,
             requests: task.requests,
             outcome,
+            refusal: (outcome == Outcome::Error).then_some(task.error),
         }));
-        if outcome == Outcome::Error {
-            actions.push(ClientAction::Refused(task.error));
-        }
     }
 }
 

@@ -243,7 +243,6 @@ impl Bench {
                     of != Some(connection)
                 });
             }
-            ClientAction::Read(_) | ClientAction::Refused(_) => {}
             ClientAction::Done(operation) => self.done.push((self.now_us, operation)),
         }
     }
@@ -290,7 +289,7 @@ fn a_pipelined_client_keeps_its_rate_and_every_write_is_unique() {
     let digests: BTreeSet<_> = bench
         .done
         .iter()
-        .map(|(_, operation)| operation.write)
+        .map(|(_, operation)| operation.write())
         .collect();
     assert_eq!(digests.len(), bench.done.len());
     let written = bench.client.take_written();

@@ -9,7 +9,7 @@ use super::connections::Connections;
 use super::operations::{OperationGenerator, PlannedOperation};
 use super::slots::{ErrorReply, Slots};
 use super::{ClientAction, ClientInput, Pace, Setup};
-use crate::log::refusals::ErrorCode;
+use crate::log::trace::ErrorCode;
 use crate::log::trace::{ClientNumber, NodeNumber, Operation, Outcome};
 use crate::machine::addresses::Addresses;
 
@@ -66,6 +66,8 @@ struct Task {
     asked_last: NodeNumber,
     /// Whether some node received a request and did not reply. Then a write may have been executed.
     unanswered: bool,
+    /// The error with which the operation ends.
+    refusal: Option<ErrorCode>,
 }
 
 /// Another node that is being asked.
@@ -192,6 +194,7 @@ impl Writer {
             failed: None,
             asked_last: shard,
             unanswered: false,
+            refusal: None,
         });
         self.next_round(now_us, actions);
     }
@@ -281,8 +284,10 @@ impl Writer {
                     | ErrorReply::Ask(_)
                     | ErrorReply::Later
                     | ErrorReply::Other => {
+                        if let Some(task) = &mut self.task {
+                            task.refusal = Some(ErrorCode::of(&text));
+                        }
                         self.finish(Outcome::Error, actions);
-                        actions.push(ClientAction::Refused(ErrorCode::of(&text)));
                     }
                     ErrorReply::ClusterDown => {
                         self.start_from_service();
@@ -450,8 +455,8 @@ impl Writer {
     }
 
     fn succeed(&mut self, reply: &Reply, actions: &mut Vec<ClientAction>) {
-        if let Some(task) = &self.task {
-            actions.extend(task.work.report_read(self.number, reply));
+        if let Some(task) = &mut self.task {
+            task.work.succeed(reply);
         }
         self.finish(Outcome::Ok, actions);
     }
@@ -470,12 +475,13 @@ impl Writer {
             client: self.number,
             number: task.work.number,
             issued_us: task.issued_us,
-            write: task.work.write,
+            access: task.work.access,
             key: task.work.key_digest,
             slot: task.work.slot,
             node: Some(task.asked_last),
             requests: task.requests,
             outcome,
+            refusal: task.refusal,
         }));
     }
 }

@@ -1,5 +1,6 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
+use crate::scenario::Step;
 use redrill_node::{
     Engine, Fact, NodeId, Quirk, ReplicationId, RoleChange, VoteRefusal, WallMillis,
 };
@@ -7,7 +8,7 @@ use redrill_node::{
 use super::formation::Command;
 use super::status::Peer;
 use super::unhealthy::NodeNames;
-use super::{Director, OpenStep, Sender, node_infos};
+use super::{Director, Sender, node_infos};
 use crate::director::world::World;
 use crate::judge::cluster_state::Quorum;
 use crate::judge::dead_ends::needs_operator;
@@ -87,7 +88,7 @@ impl Director<'_> {
         let (state, nodes) = (self.state(world), node_infos(self.scenario, self.plan));
         // A write to a key cannot keep a cluster from recovering.
         let is_known = |line: &str| is_harmless(line) || is_of_data(line);
-        let is_foreign = |step: &OpenStep| !step.action.commands().into_iter().all(is_known);
+        let is_foreign = |step: &Step| !step.action.commands().into_iter().all(is_known);
         let is_excused = state.nodes.contains(&None)
             || needs_operator(&state, &nodes)
             || (state.running().flat_map(|it| &it.1.silent)).any(|it| it.has_moved)

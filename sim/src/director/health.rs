@@ -13,7 +13,6 @@ use rustc_hash::FxBuildHasher;
 use super::status::{NodeStatus, Peer};
 use super::unhealthy::{NodeNames, Symptom, Unhealthy};
 use crate::director::world::World;
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{Event, NodeNumber};
 use crate::scenario::Scenario;
 
@@ -150,7 +149,7 @@ pub(super) fn different_replicas(world: &dyn World, nodes: NodeNumber) -> Vec<Ev
         }
         let replica = copy.node;
         if copy.keys_in_other_databases != master.keys_in_other_databases {
-            events.push(HiddenEvent::DatabasesDiffer { replica }.into());
+            events.push(Event::DatabasesDiffer { replica });
         }
         events.push(Event::ReplicaDiffers {
             replica,

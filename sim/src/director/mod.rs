@@ -14,8 +14,6 @@ pub mod fault;
 mod formation;
 mod health;
 mod node_infos;
-pub(crate) mod old_names;
-mod open_step;
 pub mod plan;
 mod processes;
 mod programs;
@@ -39,6 +37,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use crate::scenario::Step;
 use litemap::LiteMap;
 use redrill_node::{NodeId, SlotSet};
 
@@ -51,13 +50,12 @@ use crate::log::attempt;
 use crate::log::recorder::Recorder;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Phase, ProcessChange};
 use crate::machine::addresses::Addresses;
-use crate::scenario::{CrashKind, Formation, NodeChange, Scenario, Step, Trigger};
+use crate::scenario::{CrashKind, Formation, NodeChange, Scenario, Trigger};
 use audit::KeyReader;
 use exam::Exam;
 use formation::ClusterCreation;
 pub(crate) use formation::{Command, TIMEOUT_US};
 pub(crate) use node_infos::node_infos;
-use open_step::OpenStep;
 use sequence::Prelude;
 use stage::Reply;
 pub(crate) use stage::{Begun, Ending, Stage};
@@ -95,7 +93,7 @@ pub struct Director<'a> {
     hosts: Hosts,
     recorder: Rc<RefCell<Recorder>>,
     /// By number: the steps of the scenario, and those that were added while it ran.
-    steps: BTreeMap<u16, OpenStep>,
+    steps: BTreeMap<u16, Step>,
     steering: steering::Steering,
     phase: Phase,
     /// When the current phase ends at the latest.
@@ -217,9 +215,7 @@ impl<'a> Director<'a> {
             plan,
             hosts,
             recorder,
-            steps: (0..)
-                .zip(scenario.steps.iter().cloned().map(OpenStep::from))
-                .collect(),
+            steps: (0..).zip(scenario.steps.iter().cloned()).collect(),
             steering: steering::Steering::of(scenario),
             phase: Phase::Form,
             phase_until_us: form_within_us,

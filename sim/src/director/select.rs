@@ -159,7 +159,6 @@ impl Roles {
 
 impl Selector {
     /// Whether it chooses its members at random. `rest` is the answer for [`Self::Rest`], which depends on other groups.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_random(&self, rest: bool) -> bool {
         match self {

@@ -5,10 +5,10 @@
 //! length of a full sync is unknown before the run.
 
 use super::fault::Settling;
-use super::{Director, Due, OpenStep};
+use super::{Director, Due};
 use crate::director::world::World;
 use crate::log::trace::Phase;
-use crate::scenario::{AnyAction, Trigger};
+use crate::scenario::{Step, StepAction, Trigger};
 
 /// The steps with [`Trigger::Before`].
 #[derive(Debug)]
@@ -50,7 +50,7 @@ impl Director<'_> {
         else {
             return false;
         };
-        let is_harmless = |step: &OpenStep| matches!(step.action, AnyAction::Preload { .. });
+        let is_harmless = |step: &Step| matches!(step.action, StepAction::Preload { .. });
         let mut steps = self
             .steps
             .values()
@@ -60,9 +60,9 @@ impl Director<'_> {
         is_over
     }
 
-    /// A step has done what the next one has to wait for, see [`AnyAction::is_task`].
+    /// A step has done what the next one has to wait for, see [`StepAction::is_task`].
     pub(super) fn step_is_done(&mut self, now_us: u64, index: u16) {
-        if matches!(self.steps[&index].action, AnyAction::Wait {}) {
+        if matches!(self.steps[&index].action, StepAction::Wait {}) {
             self.steering.waited.insert(index);
         }
         let next = self.steps.get(&(index + 1));
@@ -99,7 +99,7 @@ impl Director<'_> {
         let mut later = (self.steps.range(index + 1..))
             .map(|(_, step)| step)
             .take_while(|it| !matches!(it.trigger, Trigger::Repair { .. }));
-        matches!(step.action, AnyAction::Wait {})
+        matches!(step.action, StepAction::Wait {})
             && !self.steering.has_added(index)
             && later.all(|it| it.trigger == Trigger::Before)
     }

@@ -134,7 +134,7 @@ impl Director<'_> {
             });
         }
         self.stop_us = self.stop_us.saturating_add(step.lasts_us.unwrap_or(0));
-        self.steps.insert(number, step.into());
+        self.steps.insert(number, step);
         number
     }
 

@@ -132,7 +132,7 @@ fn lost(trace: &Trace) -> usize {
         .iter()
         .filter_map(|record| match &record.event {
             Event::Operation(operation) if operation.outcome == Outcome::Ok => {
-                Some((operation.key, operation.write?))
+                Some((operation.key, operation.write()?))
             }
             _ => None,
         });

@@ -8,9 +8,6 @@ use redrill_node::{CommandLine, Config};
 
 use super::status::NodeStatus;
 use crate::client::WrittenKey;
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use crate::director::old_names::Capabilities;
 pub use crate::log::recorder::CommandId;
 use crate::log::trace::{ClientNumber, NodeNumber, ProcessChange};
 use crate::machine::disk::HostDisk;
@@ -114,7 +111,6 @@ pub trait World {
 
     /// Sends a command on a connection of the operator that stays open, and drops the replies. The first one opens it.
     /// Returns false if it has ended.
-    #[doc(hidden)]
     fn tell(&mut self, _connection: CommandId, _node: NodeNumber, _command: CommandLine) -> bool {
         false
     }

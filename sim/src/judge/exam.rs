@@ -53,13 +53,8 @@ impl Limits {
             };
             Some(jump_ms.unsigned_abs() * 1000)
         });
-        let forgets = |action: &StepAction| {
-            action
-                .open()
-                .commands()
-                .iter()
-                .any(|line| line.contains("FORGET"))
-        };
+        let forgets =
+            |action: &StepAction| action.commands().iter().any(|line| line.contains("FORGET"));
         let (speed, size) = (&scenario.config.data_speed, scenario.cold_bytes);
         let engines = scenario.engines();
         Self {

@@ -1,10 +1,8 @@
 //! What a cluster must do: invariants, dead ends, the rules of succession, and the limits of the exam.
 
 pub mod checkers;
-#[doc(hidden)]
 pub mod cluster_state;
 pub mod dead_ends;
 pub mod exam;
-#[doc(hidden)]
 pub mod programs;
 pub mod succession;

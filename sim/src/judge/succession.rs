@@ -8,18 +8,15 @@ use redrill_node::Config;
 use super::cluster_state::{self, Member, Quorum, Role};
 
 /// After a minority, a master refuses writes for a node-timeout, but at most this long (`CLUSTER_MAX_REJOIN_DELAY`).
-#[doc(hidden)]
 pub const LONGEST_REJOIN_US: u64 = 5_000_000;
 
 /// That delay, for this node-timeout.
-#[doc(hidden)]
 #[must_use]
 pub fn rejoin_delay_us(timeout_us: u64) -> u64 {
     timeout_us.clamp(500_000, LONGEST_REJOIN_US)
 }
 
 /// A master notices the end of a delay within two turns of its cron.
-#[doc(hidden)]
 pub const CRON_US: u64 = 200_000;
 
 /// The votes that a replica needs, if this many masters have slots (`needed_quorum` in `cluster.c`).
@@ -104,7 +101,6 @@ impl Settings {
     }
 
     /// For how long a replica may have had no link when it asks for votes. `None`: any time.
-    #[doc(hidden)]
     #[must_use]
     pub fn longest_disconnect_us(&self) -> Option<u64> {
         Some(cluster_state::longest_disconnect_us(

@@ -94,7 +94,6 @@ pub enum End {
 pub const VERBS: [&str; 3] = ["writes", "reads", "sends"];
 
 impl Attempt {
-    #[doc(hidden)]
     #[must_use]
     pub fn is_subscription(&self) -> bool {
         ["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"].contains(&&*self.command)
@@ -209,4 +208,18 @@ pub fn is_about(text: &str, program: &str) -> bool {
     let text = text.to_lowercase();
     let starts = |verb: &&str| text.starts_with(&format!("{} {verb}", program.to_lowercase()));
     VERBS.iter().any(starts)
+}
+
+/// An unusually long time in which a program sent no write to a shard, or no read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Silence {
+    pub client: ClientNumber,
+    /// That of its last command.
+    pub slot: u16,
+    pub is_write: bool,
+    pub from_us: u64,
+    pub to_us: u64,
+    /// Whether it also pauses for so long without faults.
+    pub is_usual: bool,
 }

@@ -26,7 +26,6 @@ pub struct ContactChange {
 }
 
 /// A network, as the recorder sees it.
-#[doc(hidden)]
 pub trait Reach {
     /// See [`ContactChange::port`].
     fn without_contact(&self, port: Port) -> BTreeSet<Pair>;

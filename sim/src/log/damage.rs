@@ -15,7 +15,6 @@ pub enum Damage {
 }
 
 impl Trace {
-    #[doc(hidden)]
     #[must_use]
     pub fn damage(&self) -> Option<Damage> {
         if self.ordered_records().count() < self.records.len() {
@@ -40,7 +39,6 @@ impl Trace {
 
     /// Leaves out what only a damaged log has: a record that is earlier than one before it, or so late that sums with its
     /// time could overflow.
-    #[doc(hidden)]
     pub fn ordered_records(&self) -> impl Iterator<Item = (usize, &Record)> {
         const LATEST_US: u64 = 1 << 60;
         let mut now_us = 0;

@@ -4,11 +4,9 @@
 //! evidence that the log has completely, for all nodes, and each check and measure names those that it reads. A log may
 //! have single records of other kinds. They help to explain, but no verdict rests on them.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 
-use super::trace::{Event, Header, LIVE_WORLD, Record};
+use super::trace::Header;
 use crate::scenario::words::list;
 
 /// Defines [`Evidence`], with the words by which results name each kind.
@@ -102,37 +100,11 @@ impl Evidence {
     /// What can be concluded from the log files of a real cluster.
     pub const OF_LOG_FILES: &'static [Self] = &[Self::Roles, Self::Replication];
 
-    const SINCE_0_3: [Self; 5] = [
-        Self::Contact,
-        Self::TablesAtStart,
-        Self::Service,
-        Self::FinalState,
-        Self::DataVersions,
-    ];
-
     /// `the log does not show votes and FAIL marks`.
     #[must_use]
     pub fn not_shown(kinds: &[Self]) -> String {
         let words: Vec<&str> = kinds.iter().map(|kind| kind.words()).collect();
         format!("the log does not show {}", list(&words))
-    }
-
-    /// The evidence of a log from before version 0.4, whose header does not list it.
-    pub(super) fn of_old_log(header: &Header, records: &[Record]) -> BTreeSet<Self> {
-        if header.world == LIVE_WORLD {
-            return Self::OF_LOG_FILES.iter().copied().collect();
-        }
-        let mut kinds: BTreeSet<Self> = Self::ALL.iter().copied().collect();
-        kinds.remove(&Self::Packets);
-        if header.simulation.is_none() {
-            kinds.retain(|kind| !Self::SINCE_0_3.contains(kind));
-            // 0.2 compared replicas and 0.1 did not, but their headers are alike.
-            let differs = |it: &Record| matches!(it.event, Event::ReplicaDiffers { .. });
-            if !records.iter().any(differs) {
-                kinds.remove(&Self::ReplicaContents);
-            }
-        }
-        kinds
     }
 }
 

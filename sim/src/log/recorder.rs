@@ -6,8 +6,6 @@ use rustc_hash::FxHashMap;
 
 use crate::log::attempt::Attempt;
 use crate::log::contact::{Reach, RecordedContact};
-use crate::log::reads::{self, Read};
-use crate::log::refusals::{ErrorCode, Refusal};
 use crate::log::trace::{
     Event, NodeNumber, Operation, PauseKind, ProcessChange, Record, StateLoad,
 };
@@ -18,8 +16,6 @@ use crate::scenario::hosts::Port;
 #[derive(Debug, Default)]
 pub struct Recorder {
     records: Vec<Record>,
-    reads: Vec<Read>,
-    refusals: Vec<Refusal>,
     answers: FxHashMap<CommandId, Answer>,
     saving: LiteMap<NodeNumber, (u64, u64)>,
     paused: LiteMap<NodeNumber, PauseReasons>,
@@ -273,18 +269,6 @@ impl Recorder {
         self.record(at_us, Event::Operation(operation));
     }
 
-    /// Keeps the reply to a read. Its operation must be the next one that is recorded.
-    pub(crate) fn read(&mut self, read: Read) {
-        self.reads.push(read);
-    }
-
-    /// Keeps the error with which the operation of the last record has failed.
-    pub(crate) fn refused(&mut self, code: ErrorCode) {
-        if let Some(Event::Operation(operation)) = self.records.last().map(|record| &record.event) {
-            self.refusals.push(Refusal::of(operation, code));
-        }
-    }
-
     /// The operation with this index in the log, to correct it.
     pub(crate) fn operation_mut(&mut self, index: usize) -> Option<&mut Operation> {
         let Event::Operation(operation) = &mut self.records.get_mut(index)?.event else {
@@ -343,11 +327,6 @@ impl Recorder {
     }
 
     pub fn take_records(&mut self) -> Vec<Record> {
-        reads::add(
-            std::mem::take(&mut self.reads),
-            std::mem::take(&mut self.refusals),
-            &mut self.records,
-        );
         std::mem::take(&mut self.records)
     }
 }

@@ -37,7 +37,6 @@ pub struct NodeState {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_refused: bool,
     /// Whether it names an address as its own that does not lead to it.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_wrong_address: bool,
     /// Whether it is a replica that would ask for votes now if its master failed.
@@ -110,14 +109,12 @@ impl ClusterState {
     }
 
     /// The running nodes, without those that were reset and that no other node has met since.
-    #[doc(hidden)]
     pub fn members(&self) -> impl Iterator<Item = (u16, &NodeState)> + Clone {
         self.running()
             .filter(|(_, node)| node.knows > 1 || !node.slots.is_empty())
     }
 
     /// The running replicas whose master runs as a replica itself.
-    #[doc(hidden)]
     pub fn chained_replicas(&self) -> impl Iterator<Item = u16> {
         let replicas = self.running().filter(|(_, node)| node.replica_of.is_some());
         let chained = replicas.clone().filter(move |(_, node)| {
@@ -127,7 +124,6 @@ impl ClusterState {
     }
 
     /// The masters of whose ids no process runs, with the slots that others still know as theirs.
-    #[doc(hidden)]
     #[must_use]
     pub fn lost_masters(&self) -> BTreeMap<NodeId, &[SlotRange]> {
         let silent = self.running().flat_map(|(_, node)| &node.silent);

@@ -2,12 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::hidden_event::HiddenEvent;
-use super::trace::Event;
 use crate::scenario::hosts::NodeNumber;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Supervised {
     pub node: NodeNumber,
     pub what: Happening,
@@ -18,20 +15,8 @@ pub struct Supervised {
     pub host: Option<String>,
 }
 
-impl Event {
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn supervised(&self) -> Option<&Supervised> {
-        let Some(HiddenEvent::Supervised(supervised)) = self.hidden() else {
-            return None;
-        };
-        Some(supervised)
-    }
-}
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Happening {
     Ready,
     Unready,

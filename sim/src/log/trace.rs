@@ -5,7 +5,6 @@
 //! write one too. On disk it is NDJSON: the header on the first line, then one record per line,
 //! ordered by time.
 
-#[doc(inline)]
 pub use redrill_node::{
     ElectionReset, Engine, EpochChange, Fact, FailCleared, FailoverKind, FailoverObstacle, NodeId,
     ReplicationId, RoleChange, SlotChange, SlotRange,
@@ -13,43 +12,23 @@ pub use redrill_node::{
 use serde::{Deserialize, Serialize};
 
 pub use super::evidence::Evidence;
-use crate::log::attempt::Attempt;
+use crate::log::attempt::{Attempt, Silence};
 use crate::log::contact::{ContactChange, Pair};
 use crate::log::exam::Examined;
 pub use crate::log::fault_kind::FaultKind;
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use crate::log::old_names::Touched;
+pub use crate::log::operation::{Access, ErrorCode, Operation, Outcome, Returned};
 use crate::log::state::ClusterState;
+pub use crate::log::step_numbers::StepNumbers;
+use crate::log::supervised::Supervised;
 use crate::scenario::CrashKind;
-use crate::scenario::Expected;
 use crate::scenario::hosts::Port;
 pub use crate::scenario::hosts::{ClientNumber, NodeNumber};
 use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
+use crate::scenario::{Expectation, Expected};
 
-/// Version of the event log's format. Raise it if older builds cannot read the new logs; they say so then.
-pub const SCHEMA_VERSION: u32 = 8;
-
-/// The first version with the numbers of repeated steps, and with the ends of delayed links.
-pub(crate) const VERSION_WITH_STEP_NUMBERS: u32 = 8;
-
-/// The first version with limits for repeated writes, for a client or for a shard, and with the ends of a blocked bus port.
-pub(crate) const VERSION_WITH_SUBJECTS: u32 = 7;
-
-/// The first version with limits for measures that are newer than release 0.5, the ends of test suites, the qualifiers of
-/// commands, work that a fault has prevented, and differences between databases.
-pub(crate) const VERSION_WITH_LATER_LIMITS: u32 = 6;
-
-/// Version 6 only adds these, and steps that accept both outcomes. A log with programs or defects, but without these, has this version.
-pub(crate) const VERSION_WITH_PROGRAMS: u32 = 5;
-
-/// Version 5 only adds facts about programs and defects. A log with a supervisor, but without these, has this version.
-pub(crate) const VERSION_WITH_SUPERVISORS: u32 = 4;
-
-/// Version 4 only adds events about programs, supervisors and defects. A log without them has this version, so that release 0.4 reads it.
-#[doc(hidden)]
-pub const VERSION_WITHOUT_PROGRAMS: u32 = 3;
+/// Version of the event log's format. `trace_io/migrate.rs` reads the older ones.
+pub const SCHEMA_VERSION: u32 = 9;
 
 /// Number of the simulation. Only with the same number does a seed always give the same event log, so runs with
 /// different numbers must not be mixed. Raise it in each change that alters event logs or what a measure counts: a test
@@ -109,6 +88,8 @@ pub struct Header {
     /// command whose time depends on `[data]`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_simulated: Vec<(String, String)>,
+    #[serde(default, skip_serializing_if = "StepNumbers::is_empty")]
+    pub step_numbers: StepNumbers,
 }
 
 impl Header {
@@ -192,7 +173,6 @@ pub struct ClientInfo {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_program: bool,
     /// See [`crate::scenario::ClientSpec::must_work`].
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub must_work: bool,
     /// Whether its keys expire. Then no audit reads them either.
@@ -261,11 +241,6 @@ pub enum Event {
         /// of the record.
         #[serde(flatten)]
         targets: Box<FaultTargets>,
-        /// The same as `targets`.
-        #[doc(hidden)]
-        #[deprecated(since = "0.2.0", note = "is now called `targets`")]
-        #[serde(skip)]
-        touched: Box<FaultTargets>,
     },
     /// The fault of a step ended.
     FaultEnded {
@@ -293,11 +268,6 @@ pub enum Event {
         lasts_us: u64,
         #[serde(flatten)]
         targets: Box<FaultTargets>,
-        /// The same as `targets`.
-        #[doc(hidden)]
-        #[deprecated(since = "0.2.0", note = "is now called `targets`")]
-        #[serde(skip)]
-        touched: Box<FaultTargets>,
     },
     /// A weather fault ended.
     WeatherEnded {
@@ -322,10 +292,8 @@ pub enum Event {
     /// A client finished an operation, or gave up.
     Operation(Operation),
     /// A program has begun to connect, or has sent a command.
-    #[doc(hidden)]
     Attempt(Box<Attempt>),
     /// A step has paused, resumed, ended or started a program. In the audit: our signal has ended it, not its own code.
-    #[doc(hidden)]
     ProgramChanged {
         client: ClientNumber,
         change: ProcessChange,
@@ -360,7 +328,6 @@ pub enum Event {
         keys: [u64; 2],
     },
     /// The answers of a real server show that something is wrong with it.
-    #[doc(hidden)]
     Defect(Box<super::defect::Defect>),
     /// The real state of all nodes. Recorded when the faults of the drill are about to be undone, and when the cluster
     /// had time to recover after that.
@@ -380,10 +347,52 @@ pub enum Event {
     /// Something a reader of the log should know, such as that the cluster did not converge in
     /// time.
     Remark { text: String },
-    /// Any event of the open list, not only that of a supervisor. Use [`Self::hidden`] and `From`.
-    #[doc(hidden)]
-    #[serde(untagged)]
-    Supervised(Box<super::hidden_event::HiddenEvent>),
+    /// A supervisor has seen or done something.
+    Supervised(Box<Supervised>),
+    /// The ends of the one-way fault of the bus port that has just begun. They keep their contact, so no other record has them.
+    BusPortBlocked {
+        from: Box<[NodeNumber]>,
+        to: Box<[NodeNumber]>,
+    },
+    /// The step that has just begun delays all that these nodes send to those.
+    Delayed {
+        from: Box<[NodeNumber]>,
+        to: Box<[NodeNumber]>,
+        delay_us: u64,
+    },
+    /// A replica that differs from its master has another number of keys outside database 0.
+    DatabasesDiffer { replica: NodeNumber },
+    /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
+    EndsByItself { client: ClientNumber, after_us: u64 },
+    /// The test has said that this program has no end, and so no verdict to give.
+    Endless { client: ClientNumber },
+    /// A run without faults was made for this pause of a program.
+    Silence(Silence),
+    /// The programs have run once more, without faults.
+    RanWithoutFaults,
+    /// A process of a program has ended, and this was its last value. The test takes it out before the log is judged or saved.
+    HandedOver { client: ClientNumber, json: String },
+    /// A line of an older log whose content is now in the header. It stays, because results cite lines by their numbers.
+    MovedToHeader,
+}
+
+impl Trace {
+    /// The limits of the drill that wrote this log.
+    pub fn limits(&self) -> &[Expectation] {
+        let expected = self.header.expected.as_ref();
+        expected.map_or(&[], |expected| &expected.limits)
+    }
+
+    /// For what only another run or the test has shown.
+    pub fn add_after_load(&mut self, events: impl IntoIterator<Item = Event>) {
+        let mut records = self.records.iter();
+        let Some(audit) = records.rposition(|record| record.event.begins(Phase::Audit)) else {
+            return;
+        };
+        let at_us = self.records[audit].at_us;
+        let records = events.into_iter().map(|event| Record { at_us, event });
+        self.records.splice(audit + 1..audit + 1, records);
+    }
 }
 
 /// The hosts that a fault affects.
@@ -442,7 +451,6 @@ pub enum FaultEvent<'a> {
 )]
 impl Event {
     /// Follows the pairs without contact on the client port. Returns whether this event is about them.
-    #[doc(hidden)]
     pub fn update_unreachable(&self, pairs: &mut std::collections::BTreeSet<Pair>) -> bool {
         let Self::Contact(change) = self else {
             return false;
@@ -454,6 +462,57 @@ impl Event {
             }
         }
         change.port == Port::Client
+    }
+
+    /// Whether it is part of the trace hash, which says what has happened in this run.
+    pub(super) const fn is_hashed(&self) -> bool {
+        match self {
+            // These can differ between runs of the same seed.
+            Self::Logged { .. } | Self::Printed { .. } => false,
+            // The words of their fault say the same.
+            Self::BusPortBlocked { .. } | Self::Delayed { .. } => false,
+            // Another run, the test or the drill has told these.
+            Self::EndsByItself { .. }
+            | Self::Endless { .. }
+            | Self::Silence(_)
+            | Self::RanWithoutFaults
+            | Self::HandedOver { .. }
+            | Self::MovedToHeader => false,
+            _ => true,
+        }
+    }
+
+    pub const fn supervised(&self) -> Option<&Supervised> {
+        match self {
+            Self::Supervised(supervised) => Some(supervised),
+            _ => None,
+        }
+    }
+
+    /// The fault of a step begins.
+    pub fn fault_began(step: u16, fault: FaultKind, targets: FaultTargets) -> Self {
+        Self::FaultBegan {
+            step,
+            fault,
+            targets: Box::new(targets),
+        }
+    }
+
+    /// A fault of the weather begins.
+    pub fn weather_began(
+        weather: u32,
+        kind: WeatherKind,
+        fault: FaultKind,
+        lasts_us: u64,
+        targets: FaultTargets,
+    ) -> Self {
+        Self::WeatherBegan {
+            weather,
+            kind,
+            fault,
+            lasts_us,
+            targets: Box::new(targets),
+        }
     }
 
     /// Whether this event starts a phase.
@@ -470,7 +529,6 @@ impl Event {
                 step,
                 fault,
                 targets,
-                ..
             } => Some(FaultEvent::Began {
                 source: FaultSource::Step(*step),
                 fault: *fault,
@@ -514,48 +572,6 @@ impl Event {
             _ => None,
         }
     }
-}
-
-/// What a client did. The time of the record is the end of the operation.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Operation {
-    pub client: ClientNumber,
-    /// Counts the operations of a client, from 0.
-    pub number: u32,
-    /// When the operation was due, in microseconds since the run began. The latency counts from
-    /// here.
-    pub issued_us: u64,
-    /// Digest of the key and value (`redrill_node::write_digest`); `None` for a read. The same
-    /// digest is in `Fact::Wrote` of the node that executed the write, which is how the two are
-    /// matched.
-    pub write: Option<u64>,
-    /// Digest of the key.
-    pub key: u64,
-    pub slot: u16,
-    /// The node that answered; if there was no answer, the node that was asked last.
-    pub node: Option<NodeNumber>,
-    /// Requests sent for this operation, including redirects and retries.
-    pub requests: u16,
-    pub outcome: Outcome,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Outcome {
-    Ok,
-    /// No answer in time. The write may have been executed or not.
-    Timeout,
-    /// No connection to any node in time. The write was not executed.
-    Unreachable,
-    /// The connection broke after the request was sent. The write may have been executed or not.
-    Lost,
-    /// `-CLUSTERDOWN`
-    ClusterDown,
-    /// More `-MOVED` and `-ASK` replies than a client follows.
-    TooManyRedirects,
-    /// `-READONLY`, `-NOREPLICAS`, `-TRYAGAIN`, `-LOADING`, `-MASTERDOWN` or any other error.
-    Error,
 }
 
 /// The phases of a run, in this order.

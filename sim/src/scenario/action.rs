@@ -4,14 +4,11 @@ use redrill_node::{Config, Engine, SlotRange};
 use serde::{Deserialize, Serialize};
 
 use super::hosts::Port;
-use super::{Latency, Selector, StepAction};
+use super::{Latency, Selector};
 
-/// Passes the list of all faults to a macro: the file in `director/fault`, its type, and the fields of that type. The
-/// list repeats them, because programs of users build and match the cases of [`StepAction`] by their fields. Add a
-/// fault after `later:`.
+/// Passes the list of all faults to a macro: the file in `director/fault`, its type, and the fields of that type.
 macro_rules! faults {
     ($user:ident) => { $user! {
-        released:
         partition::Partition { groups: Vec<Vec<Selector>>, port: Option<Port> }
         isolate::Isolate { targets: Vec<Selector>, port: Option<Port> }
         block::Block { from: Selector, to: Selector, port: Option<Port> }
@@ -37,77 +34,32 @@ macro_rules! faults {
         delete_pod::DeletePod { target: Selector, is_forced: bool, revision: Option<String> }
         drain::Drain { target: Selector }
         rolling_update::RollingUpdate { target: Selector, revision: Option<String> }
-        scale_down::ScaleDown { set: String, replicas: usize };
-
-        later:
+        scale_down::ScaleDown { set: String, replicas: usize }
     } };
 }
 pub(crate) use faults;
 
 macro_rules! define_actions {
-    ($($part:ident: $($file:ident::$name:ident { $($field:ident: $type:ty),* })*);*) => {
-        /// What a step of a drill does. [`StepAction::open`] returns it.
+    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
+        /// What a step of a drill does. The fields are the keys of the action in `docs/reference/drills.md`.
         #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-        pub enum AnyAction {
-            $($($name { $($field: $type),* },)*)*
-        }
-
-        /// An action without its fields. The `const` methods of [`StepAction`] cannot open it, but can share a rule by this.
-        #[derive(Clone, Copy)]
-        pub(crate) enum ActionName {
-            $($($name,)*)*
-        }
-
-        impl AnyAction {
-            const fn name(&self) -> ActionName {
-                match self {
-                    $($(Self::$name { .. } => ActionName::$name,)*)*
-                }
-            }
+        pub enum StepAction {
+            $($name { $($field: $type),* },)*
         }
     };
 }
 faults!(define_actions);
 
-impl ActionName {
-    pub(crate) const fn is_task(self) -> bool {
-        match self {
-            Self::Restart
-            | Self::Resync
-            | Self::Run
-            | Self::Poll
-            | Self::Wait
-            | Self::Preload
-            | Self::MoveSlots
-            | Self::DeletePod
-            | Self::Drain
-            | Self::RollingUpdate
-            | Self::ScaleDown => true,
-            Self::Partition
-            | Self::Isolate
-            | Self::Block
-            | Self::Degrade
-            | Self::Mtu
-            | Self::Stall
-            | Self::Overload
-            | Self::Crash
-            | Self::Clock
-            | Self::SlowDisk
-            | Self::FullDisk
-            | Self::HangDisk
-            | Self::Session
-            | Self::EditConfig
-            | Self::Load => false,
-        }
-    }
-}
-
-impl AnyAction {
+impl StepAction {
     /// Whether it is work that comes to an end, and no fault that lasts. [`super::Trigger::Then`] counts from the end of a
     /// task, and from the start of a fault.
     #[must_use]
     pub const fn is_task(&self) -> bool {
-        self.name().is_task()
+        let is_operator = matches!(
+            self,
+            Self::Restart { .. } | Self::Resync { .. } | Self::Run { .. } | Self::MoveSlots { .. }
+        );
+        is_operator || self.is_waiting() || self.is_about_pods()
     }
 
     /// The lines of a `run` or a `session`.
@@ -120,9 +72,7 @@ impl AnyAction {
             Vec::new()
         }
     }
-}
 
-impl StepAction {
     /// How nodes differ after this step, if it restarts any.
     #[must_use]
     pub const fn change(&self) -> Option<NodeChange> {
@@ -142,7 +92,6 @@ impl StepAction {
     }
 
     /// Whether Kubernetes carries it out, in a time that is unknown before the run.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_about_pods(&self) -> bool {
         matches!(
@@ -155,7 +104,6 @@ impl StepAction {
     }
 
     /// How long the nodes stall, if this runs `DEBUG SLEEP`.
-    #[doc(hidden)]
     #[must_use]
     pub fn sleep_us(&self) -> Option<u64> {
         let Self::Run { command, .. } = self else {
@@ -212,7 +160,6 @@ pub struct NodeChange {
     /// It has another IP address, as a pod that was scheduled again.
     pub new_address: bool,
     /// The new address is the last one that this node gave up. Index into [`super::Cluster::nodes`].
-    #[doc(hidden)]
     pub address_of: Option<u16>,
     /// All its files are gone, `nodes.conf` too. So it is a new node with a new id.
     pub empty_disk: bool,

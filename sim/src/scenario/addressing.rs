@@ -102,7 +102,6 @@ impl Addressing {
 impl Scenario {
     /// Gives the nodes these addresses, and lets them announce no other. Clients on real sockets must never be sent to the
     /// addresses or host names of a drill, which are real in an imported one.
-    #[doc(hidden)]
     pub fn move_to(&mut self, addresses: &[SocketAddr]) {
         let Some(first) = addresses.first() else {
             return;
@@ -126,7 +125,6 @@ impl Scenario {
     }
 
     /// For the nodes that announce one.
-    #[doc(hidden)]
     pub fn replace_host_names(&mut self, name: &str) {
         for announced in self
             .configs_mut()
@@ -137,7 +135,6 @@ impl Scenario {
     }
 
     /// Gives redrill's own user on real servers this password, in place of one that everybody knows.
-    #[doc(hidden)]
     pub fn set_secret(&mut self, secret: String) {
         if let Some(servers) = &mut self.servers {
             Arc::make_mut(servers).secret = Some(secret);

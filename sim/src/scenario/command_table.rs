@@ -81,7 +81,6 @@ fn entry(command: &Reply) -> Option<(String, Flags)> {
 }
 
 /// Empty for a reply that is no list.
-#[doc(hidden)]
 #[must_use]
 pub fn items(reply: &Reply) -> &[Reply] {
     if let Reply::Array(items) | Reply::Set(items) = reply {

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use super::{CrashKind, NodeChange, StepAction};
-use crate::released::ScenarioAnnex;
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -18,8 +17,6 @@ pub struct Deployment {
     pub budgets: Vec<Budget>,
     /// What a node loses each time that a fault ends its process: `files` and `address` of `[next-start]`.
     pub next_start: NodeChange,
-    /// No part of a deployment. Only `released` can look into it.
-    pub(crate) annex: ScenarioAnnex,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

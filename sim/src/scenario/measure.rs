@@ -2,17 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Defines [`AnyMeasure`]: for each one its keyword, its unit, what it has one value for, and its meaning.
+/// Defines [`Measure`]: for each one its keyword, its unit, what it has one value for, and its meaning.
 macro_rules! measures {
     ($($measure:ident $name:literal $unit:ident per $per:ident $($sum:ident)?: $meaning:literal;)*) => {
-        /// What a run measures. An engineer can set limits for each of them in `expect`. Later releases add more.
+        /// What a run measures. An engineer can set limits for each of them in `expect`.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-        #[non_exhaustive]
-        pub enum AnyMeasure {
+        pub enum Measure {
             $(#[doc = $meaning] #[serde(rename = $name)] $measure,)*
         }
 
-        impl AnyMeasure {
+        impl Measure {
             /// In the order of the reference in `docs/reference/drills.md`.
             pub const ALL: &'static [Self] = &[$(Self::$measure),*];
 

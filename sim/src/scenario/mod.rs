@@ -4,34 +4,24 @@
 //! microseconds, as the names say (`_us`).
 
 mod action;
-#[doc(hidden)]
 pub mod addressing;
-#[doc(hidden)]
 pub mod command_table;
-#[doc(hidden)]
 pub mod commands;
-#[doc(hidden)]
 pub mod deployment;
-#[doc(hidden)]
 pub mod effects;
 pub(crate) mod hosts;
 pub(crate) mod latency;
 pub mod limits;
-#[doc(hidden)]
 pub mod login;
 mod measure;
-#[doc(hidden)]
 pub mod old_keys;
 pub mod passwords;
 #[cfg(test)]
 pub(crate) mod samples;
 pub mod servers;
 mod size;
-#[doc(hidden)]
 pub mod subject;
-#[doc(hidden)]
 pub mod weather;
-#[doc(hidden)]
 pub mod words;
 
 use std::collections::BTreeMap;
@@ -41,13 +31,11 @@ use std::net::IpAddr;
 use redrill_node::{Config, Engine, NodeId, SlotRange, UnknownServer};
 use serde::{Deserialize, Serialize};
 
-pub use self::measure::{AnyMeasure, Per, Unit};
-pub use crate::released::{Measure, StepAction};
+pub use self::measure::{Measure, Per, Unit};
+use crate::scenario::subject::{Clients, Subject};
 use crate::scenario::weather::Weather;
-#[doc(hidden)]
-pub use action::AnyAction;
-pub(crate) use action::{ActionName, faults};
-pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind};
+pub(crate) use action::faults;
+pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Scenario {
@@ -62,10 +50,8 @@ pub struct Scenario {
     pub unknown_servers: Vec<UnknownServer>,
     pub cluster: Cluster,
     /// What runs the nodes.
-    #[doc(hidden)]
     pub deployment: deployment::Deployment,
     pub network: Network,
-    #[doc(hidden)]
     pub addressing: addressing::Addressing,
     pub disk: Disk,
     /// Size of the data of each shard that no client uses, bytes. It only takes time to save and load.
@@ -79,7 +65,7 @@ pub struct Scenario {
     pub weather: Weather,
     /// The faults and commands that the drill scripts.
     pub steps: Vec<Step>,
-    /// Limits for measures, such as `failover-time max < 11s`. See also [`Self::all_expectations`].
+    /// Limits for measures, such as `failover-time max < 11s`.
     pub expectations: Vec<Expectation>,
     /// How long clients send requests and faults happen, counted from the moment when the cluster
     /// has formed.
@@ -91,7 +77,6 @@ pub struct Scenario {
     /// The real servers that run in place of the built-in nodes.
     pub servers: Option<std::sync::Arc<servers::Servers>>,
     /// The processes of the first clients with [`ClientSpec::is_program`].
-    #[doc(hidden)]
     pub processes: std::sync::Arc<[servers::Launch]>,
 }
 
@@ -237,7 +222,6 @@ pub struct ClientSpec {
     pub is_program: bool,
     /// Whether the run fails if this program never works, or does not work again at the end. A test that chooses its own faults
     /// also judges itself.
-    #[doc(hidden)]
     pub must_work: bool,
 }
 
@@ -265,6 +249,8 @@ pub struct Step {
     pub while_forming: bool,
     /// Its line in the drill file, for messages.
     pub line: usize,
+    /// Its number in that file, from 1, if `each` has repeated steps. Otherwise the position of a step is its number.
+    pub number: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -289,7 +275,6 @@ pub enum Trigger {
     /// After the cluster has formed, one such step after another. The drill begins when the cluster has settled.
     Before,
     /// The first step of a repair, which no drill file has. Nodes that do not run then are gone for good.
-    #[doc(hidden)]
     Repair {
         /// Whether all faults are undone first, and the cluster gets its time to recover.
         after_healing: bool,
@@ -334,15 +319,28 @@ pub enum Selector {
 pub enum StepExpectation {
     Failover,
     NoFailover,
+    /// Both are fine, and so is an outage that no failover ends.
+    Any,
+}
+
+impl StepExpectation {
+    /// What follows "expects".
+    pub const fn words(self) -> &'static str {
+        match self {
+            Self::Failover => "a failover",
+            Self::NoFailover => "no failover",
+            Self::Any => "a failover or none",
+        }
+    }
 }
 
 /// Everything that a drill expects of its runs.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Expected {
-    /// The steps that have an `expect`. One with `expect = "any"` is listed twice, once for each outcome.
+    /// The steps that have an `expect`.
     pub steps: Vec<ExpectedStep>,
-    /// The limits of `[expect]`. See also [`crate::trace::Trace::all_expectations`].
+    /// The limits of `[expect]`.
     pub limits: Vec<Expectation>,
     #[serde(default)]
     pub assumed: Assumed,
@@ -380,13 +378,15 @@ pub struct ExpectedStep {
 /// A limit for a statistic of a measure, over all seeds.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub struct Expectation<M = Measure> {
-    pub measure: M,
+pub struct Expectation {
+    pub measure: Measure,
+    #[serde(default, skip_serializing_if = "Subject::is_whole_run")]
+    pub subject: Subject,
     pub statistic: Statistic,
     pub comparison: Comparison,
     /// In ms if the measure is a time.
     pub bound: f64,
-    /// As written in the drill.
+    /// As written in the drill, followed by the words of its subject.
     pub text: String,
     /// Its line in the drill file.
     pub line: usize,
@@ -394,7 +394,6 @@ pub struct Expectation<M = Measure> {
 
 impl Scenario {
     /// The clients whose code is the user's own.
-    #[doc(hidden)]
     pub fn program_clients(&self) -> impl Iterator<Item = hosts::ClientNumber> {
         let clients = (0..).zip(&self.workload.clients);
         clients.filter(|it| it.1.is_program).map(|it| it.0)
@@ -403,12 +402,11 @@ impl Scenario {
     /// What the drill expects of its runs.
     #[must_use]
     pub fn expected(&self) -> Expected {
-        let steps = (0..).zip(&self.steps).flat_map(|(number, step)| {
-            let accepted = self.accepted_outcomes(usize::from(number)).iter();
-            accepted.map(move |&expect| ExpectedStep {
-                step: number,
+        let steps = (0..).zip(&self.steps).filter_map(|(index, step)| {
+            Some(ExpectedStep {
+                step: index,
                 line: step.line,
-                expect,
+                expect: step.expectation?,
             })
         });
         Expected {
@@ -416,6 +414,16 @@ impl Scenario {
             limits: self.expectations.clone(),
             assumed: self.assumed(),
             unknown_servers: self.unknown_servers.clone(),
+        }
+    }
+
+    /// Lets the limits that name no client, but could, be about each program.
+    pub fn limit_each_program(&mut self) {
+        for limit in &mut self.expectations {
+            if limit.measure.is_of_client() && limit.subject.clients.is_none() {
+                limit.subject.clients = Some(Clients::EachProgram);
+                limit.text += &Clients::EachProgram.suffix();
+            }
         }
     }
 
@@ -443,7 +451,6 @@ impl Scenario {
     }
 
     /// Whether one node could not replicate another one, because its `masterauth` is not that one's `requirepass`.
-    #[doc(hidden)]
     #[must_use]
     pub fn lacks_password_of(&self, replica: usize, master: usize) -> bool {
         let (own, needed) = (self.config_of(replica), &self.config_of(master).requirepass);
@@ -476,7 +483,6 @@ impl Scenario {
 
 impl Selector {
     /// Whether it has this name. A zone that loses power takes its nodes down, but only a step that names a program ends that.
-    #[doc(hidden)]
     #[must_use]
     pub fn names(&self, wanted: &str) -> bool {
         if let Self::Union(parts) = self {

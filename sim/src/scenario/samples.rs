@@ -127,6 +127,7 @@ pub(crate) fn at(at_us: u64, lasts_us: Option<u64>, action: StepAction) -> Step 
         optional: false,
         while_forming: false,
         line: 1,
+        number: None,
     }
 }
 
@@ -145,6 +146,7 @@ pub(crate) fn after(text: &str, action: StepAction) -> Step {
         optional: false,
         while_forming: false,
         line: 1,
+        number: None,
     }
 }
 

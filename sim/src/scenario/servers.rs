@@ -62,7 +62,6 @@ pub struct Server {
     pub path: PathBuf,
     pub build: Build,
     /// Where a build with coverage has its counters.
-    #[doc(hidden)]
     pub counters: Arc<[Range<u64>]>,
 }
 
@@ -79,7 +78,6 @@ pub struct Build {
 
 impl Build {
     /// Whether its version is that of the branch `unstable`, which does not say how old it is.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_unreleased(&self) -> bool {
         self.name.ends_with("-255.255.255")

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::AnyMeasure;
+use super::Measure;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 pub struct Subject {
@@ -23,6 +23,10 @@ pub enum Clients {
 }
 
 impl Subject {
+    pub fn is_whole_run(&self) -> bool {
+        self.clients.is_none() && self.shard.is_none()
+    }
+
     /// What follows a measure or a limit: ` on shard m1 for shop`. It is empty for the whole run.
     #[must_use]
     pub fn suffix(&self) -> String {
@@ -44,7 +48,7 @@ impl Clients {
     }
 }
 
-impl AnyMeasure {
+impl Measure {
     /// Whether a limit for it can name a client.
     #[must_use]
     pub const fn is_of_client(self) -> bool {

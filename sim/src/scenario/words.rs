@@ -170,7 +170,6 @@ impl Wording<'_> {
 }
 
 /// Lets an error print its sentence in a test that returns it with `?`, or calls `unwrap()`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! debug_as_display {
     ($error:ty) => {

@@ -367,8 +367,6 @@ impl<C: Copy + PartialEq> Clients<C> {
                         net.disconnect(connection);
                     }
                 }
-                ClientAction::Read(read) => self.recorder.borrow_mut().read(read),
-                ClientAction::Refused(code) => self.recorder.borrow_mut().refused(code),
                 ClientAction::Done(mut done) => {
                     done.node = done.node.map(|address| host.nodes[usize::from(address)]);
                     self.recorder.borrow_mut().operation(now_us, done);

@@ -8,11 +8,9 @@ use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
 use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{
-    ClientInfo, Event, Evidence, Header, Phase, Record, SIMULATION, Trace,
-    VERSION_WITH_LATER_LIMITS, VERSION_WITH_PROGRAMS, VERSION_WITH_SUPERVISORS,
-    VERSION_WITHOUT_PROGRAMS,
+    ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, StepNumbers,
+    Trace,
 };
 use crate::log::trace_io::TraceHash;
 use crate::scenario::limits::CLIENTS;
@@ -27,7 +25,6 @@ use crate::worlds::program::{Program, passwords};
 const LONGEST_SUITE_US: u64 = 300_000_000;
 
 /// The variable that a program has in a run without faults, which only serves a comparison.
-#[doc(hidden)]
 pub const WITHOUT_FAULTS: &str = "REDRILL_WITHOUT_FAULTS";
 
 /// The result of a run.
@@ -40,7 +37,6 @@ pub struct Run {
     /// `None` in a world that does not count them.
     pub scheduled_events: Option<u64>,
     /// If the servers were built with coverage: a number for each part of their code that has run.
-    #[doc(hidden)]
     pub reached: BTreeSet<u64>,
 }
 
@@ -63,7 +59,6 @@ pub enum RunError {
     #[error("clients with their own code do not run in the event world")]
     NeedsSockets,
     /// A `[[program]]` of the drill has neither a command nor async code.
-    #[doc(hidden)]
     #[error(
         "nothing runs as the program `{0}` of the drill. Add --client COMMAND, or in Rust .program({0:?}, ...) or .client({0:?}, ...)"
     )]
@@ -107,7 +102,6 @@ pub fn run_programs(
 ///
 /// # Errors
 /// As [`run_programs`].
-#[doc(hidden)]
 pub fn try_run(
     scenario: &Scenario,
     seed: u64,
@@ -125,7 +119,6 @@ pub fn try_run(
 ///
 /// # Errors
 /// As [`run_programs`].
-#[doc(hidden)]
 pub fn run_steered(
     scenario: &Scenario,
     seed: u64,
@@ -146,8 +139,7 @@ fn run_and_compare(
         let calm = without_faults(scenario, &run.trace);
         let calm = run_once(&calm, seed, setup, &mut |controls| controls.finish())?;
         compare(&mut run.trace, &calm.trace);
-        HiddenEvent::add_after_load(&mut run.trace, [HiddenEvent::RanWithoutFaults]);
-        run.trace.header.schema_version = schema_version(scenario, setup.world, &run.trace.records);
+        run.trace.add_after_load([Event::RanWithoutFaults]);
         run.trace_hash = TraceHash::of(&run.trace);
     }
     Ok(run)
@@ -176,10 +168,7 @@ pub fn add_own_ends(
         Ok(OwnEnds::of(&long.map_err(|failure| failure.error)?.trace))
     });
     let events = ends.as_ref().map_err(Clone::clone)?.events_for(trace);
-    HiddenEvent::add_after_load(
-        trace,
-        events.into_iter().chain([HiddenEvent::RanWithoutFaults]),
-    );
+    trace.add_after_load(events.into_iter().chain([Event::RanWithoutFaults]));
     Ok(())
 }
 
@@ -252,7 +241,6 @@ fn run_once(
     })?;
     passwords::hide_in_log(&mut ended.records, secret);
     let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);
-    whole_drill.add_later_limits(&mut ended.records);
     let header = header(whole_drill, &plan, seed, world, &ended);
     let trace = Trace {
         header,
@@ -334,32 +322,6 @@ pub(crate) struct Ended {
     pub(crate) reached: BTreeSet<u64>,
 }
 
-/// The lowest version that has all facts of this log, so that older releases read as many logs as they can.
-fn schema_version(scenario: &Scenario, world: WorldKind, records: &[Record]) -> u32 {
-    let is_defect = |record: &Record| matches!(record.event, Event::Defect(_));
-    let has_defect = world == WorldKind::Real && records.iter().any(is_defect);
-    let of_scenario = if (0..scenario.steps.len()).any(|step| scenario.accepts_any_outcome(step)) {
-        VERSION_WITH_LATER_LIMITS
-    } else if has_defect || scenario.program_clients().next().is_some() {
-        VERSION_WITH_PROGRAMS
-    } else if scenario.deployment.supervisors.is_empty() {
-        VERSION_WITHOUT_PROGRAMS
-    } else {
-        VERSION_WITH_SUPERVISORS
-    };
-    let of_record = |record: &Record| {
-        if let Event::Attempt(attempt) = &record.event {
-            let has_later_field = attempt.qualifier.is_some() || attempt.prevented.is_some();
-            return has_later_field.then_some(VERSION_WITH_LATER_LIMITS);
-        }
-        Some(record.event.hidden()?.schema_version())
-    };
-    records
-        .iter()
-        .filter_map(of_record)
-        .fold(of_scenario, u32::max)
-}
-
 fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: &Ended) -> Header {
     let clients = scenario.workload.clients.iter();
     let clients = clients.map(|client| ClientInfo {
@@ -370,7 +332,7 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: 
         keys_expire: scenario.workload.ttl_ms.is_some(),
     });
     Header {
-        schema_version: schema_version(scenario, world, &ended.records),
+        schema_version: SCHEMA_VERSION,
         drill: scenario.name.clone(),
         question: scenario.question.clone(),
         seed,
@@ -387,6 +349,7 @@ fn header(scenario: &Scenario, plan: &Plan, seed: u64, world: WorldKind, ended: 
         expected: Some(scenario.expected()),
         evidence: ended.evidence.iter().copied().collect(),
         not_simulated: ended.not_simulated.clone(),
+        step_numbers: StepNumbers::new(&scenario.steps),
         servers: scenario.builds().filter(|_| world == WorldKind::Real),
     }
 }

@@ -36,7 +36,6 @@ pub use faults::{FaultBand, WeatherGroup};
 pub use groups::{EventGroup, FaultGroup};
 pub use nodes::{NodeTimeline, Problem, ProblemSpan, Role, RoleSpan};
 pub(crate) use programs::SLOW_US;
-#[doc(hidden)]
 pub use programs::{Doing, ProgramLane};
 pub(crate) use short_names::of as short_names;
 pub use slots::{SlotCoverage, SlotGroup, SlotSpan};
@@ -66,7 +65,6 @@ pub struct Model {
     pub slots: SlotCoverage,
     /// What the clients saw.
     pub clients: ClientActivity,
-    #[doc(hidden)]
     pub programs: Vec<ProgramLane>,
     /// The names of the nodes in labels.
     short_names: Vec<String>,

@@ -179,7 +179,7 @@ impl<'a> Run<'a> {
             };
             let is_acknowledged = operation.client == client
                 && operation.outcome == Outcome::Ok
-                && operation.write.is_some();
+                && operation.write().is_some();
             is_acknowledged.then_some((record.at_us, operation))
         })
     }

@@ -58,7 +58,6 @@ fn end(is_complete: bool, unix_s: u64) -> String {
 
 impl Rehearsal {
     /// If the cluster is down or does not answer, an alert still needs a gauge.
-    #[doc(hidden)]
     #[must_use]
     pub fn prometheus_without_runs(unix_s: u64) -> String {
         end(false, unix_s)

@@ -34,7 +34,6 @@ pub enum Harm {
 }
 
 impl Harm {
-    #[doc(hidden)]
     pub const ALL: [Self; 6] = [
         Self::OutageMs,
         Self::WriteGapMs,
@@ -44,7 +43,6 @@ impl Harm {
         Self::FailedCode,
     ];
 
-    #[doc(hidden)]
     #[must_use]
     pub fn of(self, summary: &RunSummary) -> Value {
         let Some(run) = &summary.measures else {
@@ -67,26 +65,23 @@ impl Harm {
             }
             Self::FailoversWithoutCrash => Value::exact(
                 run.false_failovers
-                    .max(run.replaced_after_pauses_ms().len() as u64) as f64,
+                    .max(run.replaced_after_pauses_ms.len() as u64) as f64,
             ),
             Self::FailedCode => Value::exact(f64::from(!summary.client_errors.is_empty())),
         }
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn is_in(self, run: &RunSummary) -> bool {
         self.of(run).value >= self.least()
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub fn differs(self, one: &RunSummary, other: &RunSummary) -> bool {
         (self.of(one).value - self.of(other).value).abs() >= self.least()
     }
 
     /// Whether there is something for `--what-helps` to reduce.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_any_in(runs: &[RunSummary]) -> bool {
         Self::ALL
@@ -104,7 +99,6 @@ impl Harm {
     }
 
     /// Lost data cannot be brought back. An outage also counts by its gap and its failed operations.
-    #[doc(hidden)]
     #[must_use]
     pub const fn weight(self) -> f64 {
         match self {
@@ -146,14 +140,12 @@ impl Harm {
     }
 
     /// There is at least one run.
-    #[doc(hidden)]
     #[must_use]
     pub fn means(runs: &[RunSummary]) -> BTreeMap<Self, Value> {
         Self::ALL.map(|harm| (harm, harm.mean(runs))).into()
     }
 
     /// The share of `after` that is new, if that is a fifth or more. A price needs no proof, and a harm that becomes unknown is one.
-    #[doc(hidden)]
     #[must_use]
     pub fn increase(self, before: &[RunSummary], after: &[RunSummary]) -> Option<f64> {
         let [before, after] = [before, after].map(|runs| self.mean(runs));
@@ -165,7 +157,6 @@ impl Harm {
     }
 
     /// Both have the same seeds. `None` unless `after` has much less of it. A lower bound is never less.
-    #[doc(hidden)]
     #[must_use]
     pub fn reduction(self, before: &[RunSummary], after: &[RunSummary]) -> Option<Reduction> {
         let pairs = before
@@ -177,7 +168,6 @@ impl Harm {
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(hidden)]
 pub struct Reduction {
     /// The part of the harm that is gone.
     pub share: f64,

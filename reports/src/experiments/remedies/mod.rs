@@ -11,9 +11,7 @@ use redrill_sim::words::list;
 use serde::Serialize;
 
 pub use self::harm::Harm;
-#[doc(hidden)]
 pub use self::harm::Reduction;
-#[doc(hidden)]
 pub use self::objections::{Neighbour, Objection, restart_loss};
 use crate::results::measures::Value;
 use crate::results::summary::command_line;
@@ -73,7 +71,6 @@ pub(crate) enum Place {
 }
 
 impl Remedies {
-    #[doc(hidden)]
     #[must_use]
     pub fn text(&self, has_details: bool) -> String {
         let mut text = if self.remedies.is_empty() {

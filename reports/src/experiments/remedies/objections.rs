@@ -5,7 +5,6 @@ use crate::results::measures::Value;
 
 /// A drill that differs from the user's in one way.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Neighbour {
     Shorter,
     Longer,
@@ -14,7 +13,6 @@ pub enum Neighbour {
 
 /// Why a change that helps in the drill is not advised. Each pair of numbers has the lost writes before and after it.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(hidden)]
 pub enum Objection {
     Outlasts([f64; 2]),
     Exits,
@@ -39,7 +37,6 @@ impl Neighbour {
 }
 
 /// The cost of a higher node-timeout.
-#[doc(hidden)]
 #[must_use]
 pub fn restart_loss(after_us: u64) -> String {
     format!(

@@ -96,7 +96,6 @@ pub enum Missed {
 
 /// The results of some runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Tally {
     pub met: usize,
     pub missed: usize,
@@ -140,10 +139,8 @@ impl Tally {
 }
 
 impl SearchData {
-    #[doc(hidden)]
     pub const KIND: &str = "search";
 
-    #[doc(hidden)]
     #[must_use]
     pub fn new(subject: Subject, trials: Trials) -> Self {
         Self {

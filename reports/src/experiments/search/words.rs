@@ -23,7 +23,6 @@ const BAR: f64 = 20.0;
 const MOST_REASONS: usize = 3;
 
 impl Breaks {
-    #[doc(hidden)]
     #[must_use]
     pub fn brief(&self) -> Brief {
         let subject = &self.data.subject;

@@ -1,6 +1,6 @@
 //! Recommends a configuration.
 
-use redrill_sim::scenario::{AnyMeasure, Measure, Per};
+use redrill_sim::scenario::{Measure, Per};
 use serde::Serialize;
 use tiny_sort::stable::sort_by;
 
@@ -22,7 +22,7 @@ const SAME_COSTS: f64 = 0.02;
 /// The recommendation, and what it is based on.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Advice {
-    /// The result of each of [`SweepData::all_goals`] for each configuration; empty without objectives.
+    /// The result of each of [`SweepData::goals`] for each configuration; empty without objectives.
     pub judged: Vec<Vec<Judged>>,
     /// The best trade-offs between fast and false failovers.
     pub pareto: Pareto,
@@ -93,8 +93,8 @@ impl Advice {
         for (configuration, statistics) in data.configurations.iter().zip(statistics) {
             costs.push(YearlyCosts::of(&configuration.runs, statistics, data));
             if data.has_goals() {
-                let judge = |goal| judge(&goal, configuration, statistics, data);
-                judged.push(data.all_goals().map(judge).collect());
+                let judge = |goal| judge(goal, configuration, statistics, data);
+                judged.push(data.goals.iter().map(judge).collect());
             }
         }
         Self {
@@ -142,26 +142,22 @@ fn is_calm(data: &SweepData) -> bool {
 }
 
 fn judge(
-    goal: &Goal<AnyMeasure>,
+    goal: &Goal,
     configuration: &Configuration,
     statistics: &Statistics,
     data: &SweepData,
 ) -> Judged {
     let measures = measures_of(&configuration.runs);
     let independence = Independence::of(data.recorded_ms, &measures);
-    let values = statistics.of_any(goal.measure, &configuration.runs, data.recorded_ms);
+    let values = statistics.measure(goal.measure);
     let mut judged = if !can_miss(goal, data) {
         Judged::NOT_TESTED
     } else if data.has_yearly_rates && goal.statistic == GoalStatistic::PerDay {
         let seeds = by_seed(&configuration.runs).len();
         let judge = |rate| goal.judge_rate(rate, seeds, independence);
-        let whole = judge(values.as_ref().and_then(MeasureStatistics::rate));
+        let whole = judge(values.and_then(MeasureStatistics::rate));
         // An objective must hold wherever the masters are. So one placement that misses it decides, however wide the interval is.
-        let each = goal
-            .measure
-            .released()
-            .and_then(|measure| rates(measure, data, &configuration.runs));
-        let mut each = each
+        let mut each = rates(goal.measure, data, &configuration.runs)
             .into_iter()
             .filter(|[first, later]| first != later)
             .flatten()
@@ -203,14 +199,14 @@ impl Sweep {
         if let Some(fault) = self.data.varied_fault() {
             return Some(OnlyMeasures::FaultVaries(fault));
         }
-        let mut goals = self.data.all_goals().enumerate();
+        let mut goals = self.data.goals.iter().enumerate();
         let has_idle_goal = goals.any(|(index, goal)| self.had_no_occasion(&goal, index));
         let has_candidate = self.advice.best() != Some(Judgement::Missed);
         (has_idle_goal && has_candidate).then_some(OnlyMeasures::NothingWentWrong)
     }
 
     /// Whether the objective with this index is met, but nothing happened that could have missed it.
-    fn had_no_occasion(&self, goal: &Goal<AnyMeasure>, index: usize) -> bool {
+    fn had_no_occasion(&self, goal: &Goal, index: usize) -> bool {
         let results = || self.advice.judged.iter().map(|judged| &judged[index]);
         let has = |wanted| results().any(|judged| judged.judgement == wanted);
         let is_idle = match goal.measure.per() {
@@ -254,7 +250,7 @@ impl Sweep {
         let is_measured = self.false_failovers(index).is_some_and(|rate| {
             rate.estimate > 0.0 || rate.high.is_some_and(|high| high <= FAILURES_PER_YEAR)
         });
-        let is_limited = data.all_goals().any(|goal| limits_false_failovers(&goal));
+        let is_limited = data.goals.iter().any(|goal| limits_false_failovers(goal));
         data.has_yearly_rates && is_lower && !is_measured && !is_limited
     }
 
@@ -269,7 +265,7 @@ impl Sweep {
     /// Those whose estimates are within all limits, if there are any.
     fn likeliest(&self, mut candidates: Vec<usize>) -> Vec<usize> {
         let is_likely = |index: &usize| {
-            let mut goals = self.data.all_goals().zip(&self.advice.judged[*index]);
+            let mut goals = self.data.goals.iter().zip(&self.advice.judged[*index]);
             goals.all(|(goal, judged)| goal.allows_estimate(judged))
         };
         if candidates.iter().any(is_likely) {
@@ -321,7 +317,7 @@ impl Sweep {
 
     /// The highest upper bound as a share of its limit, for a configuration that meets every objective.
     fn use_of_limit(&self, index: usize) -> f64 {
-        let goals = self.data.all_goals().zip(&self.advice.judged[index]);
+        let goals = self.data.goals.iter().zip(&self.advice.judged[index]);
         let shares = goals.map(|(goal, judged)| match judged.high {
             Some(high) if goal.bound > 0.0 => high / goal.bound,
             Some(_) | None => 1.0,

@@ -6,7 +6,6 @@
 use super::goal::{Goal, Judged, Judgement};
 use super::record::node_timeouts;
 use super::{NODE_TIMEOUT, Sweep};
-use redrill_sim::scenario::AnyMeasure;
 
 /// Node-timeouts that differ by less than this factor are the same in practice.
 const CLOSE: f64 = 1.1;
@@ -47,7 +46,7 @@ impl Sweep {
             indexes.filter(move |(number, _)| *number != axis)
         };
         let ranks = |index: usize| {
-            let judged = data.all_goals().zip(&advice.judged[index]);
+            let judged = data.goals.iter().zip(&advice.judged[index]);
             Vec::from_iter(judged.map(|(goal, it)| Rank::of(&goal, it)))
         };
         (0..timeouts.len()).find_map(|low| {
@@ -78,7 +77,7 @@ impl Between {
 }
 
 impl Rank {
-    fn of(goal: &Goal<AnyMeasure>, judged: &Judged) -> Self {
+    fn of(goal: &Goal, judged: &Judged) -> Self {
         match judged.judgement {
             Judgement::Met => Self::Met,
             Judgement::Inconclusive if goal.allows_estimate(judged) => Self::ProbablyMet,

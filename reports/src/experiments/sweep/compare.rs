@@ -1,7 +1,7 @@
 //! Compares two results: two sweeps, or two runs of a drill.
 
 use redrill_sim::checkers::Verdict as OfInvariants;
-use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
+use redrill_sim::scenario::{Measure, Unit};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
@@ -10,7 +10,6 @@ use super::weather_runs::by_seed;
 use super::{DAYS_PER_YEAR, WeatherRun};
 use super::{SweepData, paired, values_of_run};
 pub use crate::experiments::bad_results::BadResults;
-pub use crate::released::render;
 use crate::results::measures::Definition;
 use crate::results::summary::{RunSummary, Summary};
 use crate::statistics::{Compared, Difference, FEWEST_RUNS, Finding, compare_unpaired};
@@ -50,20 +49,20 @@ pub enum Incomparable {
 
 /// The comparison of two results.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Comparison<M = Measure> {
+pub struct Comparison {
     /// Always [`SCHEMA_VERSION`].
     pub schema_version: u32,
     /// The names of the drills.
     pub drills: [String; 2],
     /// The common configurations, in the order of the first result.
-    pub configurations: Vec<ConfigurationComparison<M>>,
+    pub configurations: Vec<ConfigurationComparison>,
     /// The configurations that exist in only one of the results.
     pub left_out: [Vec<String>; 2],
 }
 
 /// The comparison of two configurations.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct ConfigurationComparison<M = Measure> {
+pub struct ConfigurationComparison {
     /// The label in each result; empty for a run of a drill.
     pub labels: [String; 2],
     /// Whether runs with the same seed were compared with each other. They had the same weather.
@@ -77,11 +76,11 @@ pub struct ConfigurationComparison<M = Measure> {
     /// Number of seeds that occur in both results.
     pub common_seeds: usize,
     /// The measures that have values in both results.
-    pub measures: Vec<Verdict<M>>,
+    pub measures: Vec<Verdict>,
     /// For each result, the measures that have values only there.
-    pub only_in: [Vec<M>; 2],
+    pub only_in: [Vec<Measure>; 2],
     /// The measures that are not compared, because some run has only a lower bound.
-    pub incomplete: Vec<M>,
+    pub incomplete: Vec<Measure>,
 }
 
 /// Why the runs of two results cannot be paired.
@@ -96,8 +95,8 @@ pub enum NotPaired {
 
 /// The difference between two configurations in one measure.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Verdict<M = Measure> {
-    pub measure: M,
+pub struct Verdict {
+    pub measure: Measure,
     /// Whether the values are rates per day, and not means per run.
     #[serde(rename = "per_day", skip_serializing_if = "std::ops::Not::not")]
     pub is_per_day: bool,
@@ -120,10 +119,10 @@ pub enum BetterOrWorse {
 }
 
 /// The measures that are compared, with their statistics. What clients notice comes first.
-fn compared() -> impl Iterator<Item = (AnyMeasure, &'static [Compared])> {
-    let mut measures = AnyMeasure::ALL.to_vec();
+fn compared() -> impl Iterator<Item = (Measure, &'static [Compared])> {
+    let mut measures = Measure::ALL.to_vec();
     sort_by_key(&mut measures, |it| {
-        !matches!(it, AnyMeasure::WriteGap | AnyMeasure::ReadGap)
+        !matches!(it, Measure::WriteGap | Measure::ReadGap)
     });
     let measures = measures
         .into_iter()
@@ -155,12 +154,12 @@ impl From<Summary> for Results {
     }
 }
 
-impl Comparison<AnyMeasure> {
-    /// Compares the second result with the first one, in all measures.
+impl Comparison {
+    /// Compares the second result with the first one.
     ///
     /// # Errors
     /// [`Incomparable`] if they have no configuration or no measure in common.
-    pub fn of_all(first: &Results, second: &Results) -> Result<Self, Incomparable> {
+    pub fn of(first: &Results, second: &Results) -> Result<Self, Incomparable> {
         let pairs = pairs(first, second);
         if pairs.is_empty() {
             let labels = |results: &Results| {
@@ -182,7 +181,7 @@ impl Comparison<AnyMeasure> {
         } else {
             None
         };
-        let configurations: Vec<ConfigurationComparison<AnyMeasure>> = pairs
+        let configurations: Vec<ConfigurationComparison> = pairs
             .iter()
             .map(|(one, other)| {
                 let (one, other) = (&first.configurations[*one], &second.configurations[*other]);
@@ -211,7 +210,6 @@ impl Comparison<AnyMeasure> {
 
 impl Comparison {
     /// Whether a measure was compared, and chance can explain all of its differences.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_unclear(&self, measure: Measure) -> bool {
         let all = self.configurations.iter().flat_map(|it| &it.measures);
@@ -239,7 +237,7 @@ fn configuration(
     (first_label, first): &(String, Vec<RunSummary>),
     (second_label, second): &(String, Vec<RunSummary>),
     weather: Option<NotPaired>,
-) -> ConfigurationComparison<AnyMeasure> {
+) -> ConfigurationComparison {
     let by_seed: FxHashMap<u64, &RunSummary> = second.iter().map(|run| (run.seed, run)).collect();
     let common: Vec<(&RunSummary, &RunSummary)> = first
         .iter()
@@ -255,13 +253,13 @@ fn configuration(
     let has_rates = |runs: &[RunSummary]| runs.iter().any(|run| !run.weather_runs.is_empty());
     let is_per_day = has_rates(first) || has_rates(second);
     let days = is_per_day.then_some(1.0);
-    let values = |measure: AnyMeasure, runs: &[RunSummary]| {
+    let values = |measure: Measure, runs: &[RunSummary]| {
         let counts = super::is_sampled(measure, runs);
         let runs = runs.iter().filter(|run| counts(run));
         Vec::from_iter(runs.map(|run| values_of_run(measure, run, days)))
     };
     let mut measures = Vec::new();
-    let is_complete = |it: &AnyMeasure| super::is_complete(*it, first.iter().chain(second));
+    let is_complete = |it: &Measure| super::is_complete(*it, first.iter().chain(second));
     for (measure, list) in compared().filter(|it| is_complete(&it.0)) {
         let counts = [first, second].map(|runs| super::is_sampled(measure, runs));
         let mut common = common.clone();
@@ -280,7 +278,7 @@ fn configuration(
             difference,
         }));
     }
-    let is_loss = |row: &Verdict<AnyMeasure>| row.measure == AnyMeasure::LostAckedWrites;
+    let is_loss = |row: &Verdict| row.measure == Measure::LostAckedWrites;
     if let Some(last) = measures.iter().rposition(is_loss)
         && let Some(of_weather) = losses_by_weather(first, second)
     {
@@ -311,7 +309,7 @@ fn configuration(
 }
 
 /// The rare faults of the weather can lose far more than the steps do. `None` if they lost nothing, or did not run.
-fn losses_by_weather(first: &[RunSummary], second: &[RunSummary]) -> Option<Verdict<AnyMeasure>> {
+fn losses_by_weather(first: &[RunSummary], second: &[RunSummary]) -> Option<Verdict> {
     let [first, second] = [first, second].map(|runs| {
         let per_day = |runs: &[WeatherRun]| {
             let lost = runs
@@ -330,7 +328,7 @@ fn losses_by_weather(first: &[RunSummary], second: &[RunSummary]) -> Option<Verd
         .any(|lost| *lost > 0.0);
     let difference = compare_unpaired(&first, &second, Compared::Mean).filter(|_| has_losses)?;
     Some(Verdict {
-        measure: AnyMeasure::LostAckedWrites,
+        measure: Measure::LostAckedWrites,
         is_per_day: true,
         verdict: verdict(&difference),
         difference,
@@ -350,7 +348,7 @@ pub(crate) fn verdict(difference: &Difference) -> BetterOrWorse {
 
 /// Renders a comparison for the terminal, at most 80 columns wide.
 #[must_use]
-pub fn render_all(comparison: &Comparison<AnyMeasure>) -> String {
+pub fn render(comparison: &Comparison) -> String {
     let mut text = String::new();
     for configuration in &comparison.configurations {
         if !text.is_empty() {
@@ -370,7 +368,7 @@ pub fn render_all(comparison: &Comparison<AnyMeasure>) -> String {
     text
 }
 
-fn head(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
+fn head(configuration: &ConfigurationComparison) -> String {
     let [first, second] = &configuration.labels;
     let name = match (first.as_str(), second.as_str()) {
         ("", "") => String::new(),
@@ -396,7 +394,7 @@ fn head(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
 }
 
 /// A server that skips a rule can be faster, so this comes before the measures.
-fn broken(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
+fn broken(configuration: &ConfigurationComparison) -> String {
     if configuration.broken == [0, 0] {
         return String::new();
     }
@@ -410,7 +408,7 @@ fn broken(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
 }
 
 /// The measures with a clear difference. One can be better in its median, and worse in its tail.
-fn answer(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
+fn answer(configuration: &ConfigurationComparison) -> String {
     let sentence = |verdict, word| {
         let found = configuration
             .measures
@@ -431,7 +429,7 @@ fn answer(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
         .collect()
 }
 
-fn table(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
+fn table(configuration: &ConfigurationComparison) -> String {
     let mut table = Table::new(&[
         ("", Side::Left),
         ("", Side::Left),
@@ -440,7 +438,7 @@ fn table(configuration: &ConfigurationComparison<AnyMeasure>) -> String {
         ("", Side::Left),
     ]);
 
-    let is_same = |it: &&Verdict<AnyMeasure>| it.verdict == BetterOrWorse::Same;
+    let is_same = |it: &&Verdict| it.verdict == BetterOrWorse::Same;
     for it in configuration.measures.iter().filter(|it| !is_same(it)) {
         let difference = &it.difference;
         let unit = it.measure.unit();

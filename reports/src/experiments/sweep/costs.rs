@@ -52,7 +52,7 @@ impl YearlyCosts {
         let measured: Vec<&Measures> = measured.collect();
         let gaps: Vec<_> = measured
             .iter()
-            .flat_map(|run| run.values_in(Scope::Failures, Measure::WriteGap.open()))
+            .flat_map(|run| run.values_in(Scope::Failures, Measure::WriteGap))
             .collect();
         let gaps_ms: f64 = gaps.iter().map(|gap| gap.value).sum();
         let by_failures =

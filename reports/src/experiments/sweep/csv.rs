@@ -1,6 +1,6 @@
 //! All runs of a sweep as comma-separated values, for notebooks.
 
-use redrill_sim::scenario::{AnyMeasure, Measure, Per};
+use redrill_sim::scenario::{Measure, Per};
 
 use super::weather_runs::{per_year, samples_weather};
 use super::{Sweep, values};
@@ -74,7 +74,7 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         cell(run.trace_hash),
         cell(measures.map(unanswered_outages)),
     ];
-    let greatest = |&measure: &AnyMeasure| {
+    let greatest = |&measure: &Measure| {
         let values = values(measure, measures.as_slice());
         cell(values.into_iter().max_by(f64::total_cmp))
     };
@@ -86,19 +86,19 @@ fn cells(run: &RunSummary, has_rates: bool) -> Vec<String> {
         cell(measures.map(|it| lost(it).unwrap_or(0)))
     }));
     let is_incomplete =
-        |measure: &&AnyMeasure| measures.is_some_and(|run| run.why_incomplete(**measure).is_some());
-    let incomplete = AnyMeasure::ALL.iter().filter(is_incomplete);
+        |measure: &&Measure| measures.is_some_and(|run| run.why_incomplete(**measure).is_some());
+    let incomplete = Measure::ALL.iter().filter(is_incomplete);
     cells.push(Vec::from_iter(incomplete.map(|it| measure_key(*it))).join(" "));
     cells.extend(later.iter().map(greatest));
     cells
 }
 
 /// Scripts count columns, so the measures that came after `stale-reads` are at the end.
-fn measure_columns() -> (&'static [AnyMeasure], &'static [AnyMeasure]) {
-    AnyMeasure::ALL.split_at(AnyMeasure::StaleReads as usize + 1)
+fn measure_columns() -> (&'static [Measure], &'static [Measure]) {
+    Measure::ALL.split_at(Measure::StaleReads as usize + 1)
 }
 
-fn title(measure: AnyMeasure) -> String {
+fn title(measure: Measure) -> String {
     match measure.per() {
         Per::Run => measure_key(measure),
         Per::Failover | Per::Mistake => format!("{}_greatest", measure_key(measure)),

@@ -1,6 +1,6 @@
 //! Objectives (`--expect`), and whether a configuration meets them.
 
-use redrill_sim::scenario::{AnyMeasure, Comparison, Measure, Unit};
+use redrill_sim::scenario::{Comparison, Measure, Unit};
 use serde::{Deserialize, Serialize};
 
 use super::Independence;
@@ -22,8 +22,8 @@ const MAX_VALUES: usize = 1_000_000;
 
 /// An objective: an upper limit for a statistic of a measure.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Goal<M = Measure> {
-    pub measure: M,
+pub struct Goal {
+    pub measure: Measure,
     pub statistic: GoalStatistic,
     /// Whether the limit itself is allowed (`<=`) or not (`<`).
     pub comparison: Comparison,
@@ -89,7 +89,7 @@ impl Judged {
     };
 
     /// The result if the values are only lower bounds: they can show that an upper limit is missed, but not that it is met.
-    pub(super) fn of_lower_bounds(self, goal: &Goal<AnyMeasure>) -> Self {
+    pub(super) fn of_lower_bounds(self, goal: &Goal) -> Self {
         let could_change = match goal.allows(f64::INFINITY) {
             true => Judgement::Missed,
             false => Judgement::Met,
@@ -118,7 +118,7 @@ pub const PERIODS: [(&str, f64); 7] = [
     ("year", 365.0),
 ];
 
-impl<M: Copy + Into<AnyMeasure>> Goal<M> {
+impl Goal {
     /// The period in which the objective is written, and its length in days.
     #[must_use]
     pub fn period(&self) -> (&'static str, f64) {
@@ -130,10 +130,9 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
     }
 
     /// Compares the runs of a configuration with the limit.
-    #[doc(hidden)]
     #[must_use]
     pub fn judge(&self, runs: &[&Measures], independence: Independence) -> Judged {
-        let independence = independence_of(self.measure.into(), independence);
+        let independence = independence_of(self.measure, independence);
         // Short pauses cannot hide a maximum.
         let scope = if self.statistic == GoalStatistic::Max {
             Scope::All
@@ -148,14 +147,14 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
                 }
                 GoalStatistic::Max => self.judge_max(&sorted),
                 GoalStatistic::PerDay => {
-                    let rate = PerDay::of(self.measure.into(), runs, independence);
+                    let rate = PerDay::of(self.measure, runs, independence);
                     self.judge_rate(rate, runs.len(), independence)
                 }
             }
         };
         // An event that had not ended may have lasted for ever, or have ended a moment later.
-        let at_worst = judge(values_in(scope, self.measure.into(), runs));
-        let at_best = judge(least_values_in(scope, self.measure.into(), runs));
+        let at_worst = judge(values_in(scope, self.measure, runs));
+        let at_best = judge(least_values_in(scope, self.measure, runs));
         if at_worst.judgement == Judgement::Missed && at_best.judgement != Judgement::Missed {
             return Judged {
                 judgement: Judgement::Inconclusive,
@@ -171,7 +170,7 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
 
     /// Runs in which nothing went wrong have no values, so their [ceiling](Sample::ceiling) decides, if it can.
     pub(super) fn judge_calm(&self, runs: &[&Measures]) -> Option<Judged> {
-        let measure = self.measure.into();
+        let measure = self.measure;
         let samples: Vec<Sample> = runs.iter().map(|run| run.sample(measure)).collect();
         let ceiling = Sample::ceiling_of(&samples)?;
         let judged = Judged {
@@ -191,10 +190,7 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
 
     /// Whether it limits what failures do. The others limit what a healthy cluster costs too.
     pub(super) fn limits_harm(&self) -> bool {
-        !matches!(
-            self.measure.into(),
-            AnyMeasure::LatencyP99 | AnyMeasure::BusBandwidth
-        )
+        !matches!(self.measure, Measure::LatencyP99 | Measure::BusBandwidth)
     }
 
     /// Whether the estimate is within the limit, whatever its interval is.
@@ -289,7 +285,7 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
             estimate: Some(rate.estimate),
             low: Some(rate.low),
             high: rate.high,
-            values: match self.measure.into().unit() {
+            values: match self.measure.unit() {
                 Unit::Number => rate.amount as u64,
                 Unit::Time | Unit::Share | Unit::ByteRate => runs as u64,
             },
@@ -319,7 +315,7 @@ impl<M: Copy + Into<AnyMeasure>> Goal<M> {
                 .is_some_and(|rate| self.allows(rate.high) || !self.allows(rate.low))
         };
         // If the events have different weights, their number alone says too much.
-        let are_counts = has_independent_events(self.measure.into()) && !counts_would_decide(1.0);
+        let are_counts = has_independent_events(self.measure) && !counts_would_decide(1.0);
         let would_decide = |times: f64| {
             if are_counts || rate.amount == 0.0 {
                 return counts_would_decide(times);

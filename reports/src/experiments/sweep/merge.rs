@@ -40,7 +40,7 @@ impl SweepData {
             if simulations.is_some_and(|(new, old)| new != old) {
                 return Err(MergeError::OtherSimulation(number));
             }
-            if part.without_runs() != common || !part.all_goals().eq(whole.all_goals()) {
+            if part.without_runs() != common {
                 return Err(MergeError::OtherSweep(number));
             }
             if let Some(seed) = part.seeds.iter().find(|seed| whole.seeds.contains(seed)) {

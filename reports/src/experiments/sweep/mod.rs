@@ -26,7 +26,7 @@ mod weather_runs;
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::{AnyMeasure, Measure};
+use redrill_sim::scenario::Measure;
 use serde::{Deserialize, Serialize};
 
 use crate::experiments::parts::{self, Part};
@@ -50,29 +50,17 @@ pub(crate) use weather_runs::DAYS_PER_YEAR;
 
 use statistics::independence_of;
 
-/// Version of the format of `sweep.json` if every configuration ran all seeds. A change of meaning requires a new version.
-pub const SCHEMA_VERSION: u32 = 1;
-
-/// The version in which a configuration may have run only the first seeds.
-pub const SCHEMA_VERSION_OF_ROUNDS: u32 = 2;
-
-/// The version in which only the first seeds of a configuration may have [`WeatherRun`]s.
-pub const SCHEMA_VERSION_OF_OMISSIONS: u32 = 3;
-
-/// The version in which `goals` may name a measure that is newer than release 0.5.
-pub const SCHEMA_VERSION_OF_LATER_GOALS: u32 = 4;
-
-/// The version in which they may name `repeated-writes`.
-pub(crate) const SCHEMA_VERSION_OF_REPEATED_WRITES: u32 = 5;
+/// Version of the format of `sweep.json`. A change of meaning requires a new version.
+pub const SCHEMA_VERSION: u32 = 6;
 
 /// The setting that trades fast failovers for false ones.
-#[doc(hidden)]
 pub const NODE_TIMEOUT: &str = "config.cluster-node-timeout";
 
 /// A finished sweep with its evaluation.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Sweep {
     /// The configurations and their runs.
+    #[serde(flatten)]
     pub data: SweepData,
     /// The statistics of each configuration, in the order of the configurations.
     pub statistics: Vec<Statistics>,
@@ -87,9 +75,8 @@ pub struct Sweep {
 }
 
 /// The configurations and their runs.
-#[derive(Clone, PartialEq, Debug, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct SweepData {
-    /// [`SCHEMA_VERSION`], or a later one if its content needs that.
     pub schema_version: u32,
     /// Identifies the file as a sweep.
     pub kind: Kind,
@@ -102,26 +89,26 @@ pub struct SweepData {
     pub axes: Vec<Axis>,
     /// Index of the current configuration, which is that of the drill file, if it was swept.
     pub current: Option<usize>,
-    /// The seeds in ascending order. Every configuration ran all of them, or from version 2 on the first ones.
+    /// The seeds in ascending order. Every configuration ran all of them, or after rounds the first ones.
     pub seeds: Vec<u64>,
     /// The parts that these runs are, if other machines ran the rest. Empty for a whole sweep.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub parts: Vec<Part>,
-    /// The objectives that were given with `--expect`. See also [`Self::all_goals`].
+    /// The objectives that were given with `--expect`.
     pub goals: Vec<Goal>,
     /// Whether the drill has background faults (`[weather]`). Without them it cannot show how often
     /// healthy masters are replaced.
     #[serde(default)]
     pub has_weather: bool,
     /// What happens to the cluster. `None`: older sweeps did not record it.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults: Option<Faults>,
     /// Whether rates follow from [`WeatherRun`]s and from the number of real failures per year. Older
     /// sweeps counted what happened in the time that they observed.
     #[serde(default)]
     pub has_yearly_rates: bool,
     /// Length of the recorded weather that the runs replay, ms. More runs do not make it longer.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recorded_ms: Option<f64>,
     /// Number of masters that really fail per cluster and year, for the yearly costs.
     #[serde(default = "default_failures_per_year")]
@@ -210,7 +197,6 @@ impl Axis {
 
 impl Configuration {
     /// The seeds with a run in which the cluster was still down when it had time to recover.
-    #[doc(hidden)]
     #[must_use]
     pub fn unrecovered_seeds(&self) -> Vec<u64> {
         let stays_down = |run: &WeatherRun| run.lower_bounds.contains(&Measure::CoverageGap);
@@ -246,6 +232,10 @@ const fn is_dead_end(issue: Issue<'_>) -> bool {
 }
 
 impl SweepData {
+    pub(crate) const fn has_goals(&self) -> bool {
+        !self.goals.is_empty()
+    }
+
     pub(crate) fn varied_fault(&self) -> Option<&Axis> {
         self.axes.iter().find(|axis| axis.is_fault())
     }
@@ -328,15 +318,13 @@ impl Sweep {
         sweep
     }
 
-    /// The statistics of any measure for the configuration with this index; `None` if it has no values.
-    #[must_use]
+    /// The statistics of a measure for the configuration with this index; `None` if it has no values.
     pub fn statistics_of(
         &self,
         configuration: usize,
-        measure: impl Into<AnyMeasure>,
-    ) -> Option<MeasureStatistics> {
-        let runs = &self.data.configurations.get(configuration)?.runs;
-        (self.statistics.get(configuration)?).of_any(measure.into(), runs, self.data.recorded_ms)
+        measure: Measure,
+    ) -> Option<&MeasureStatistics> {
+        self.statistics.get(configuration)?.measure(measure)
     }
 
     /// Finds how a configuration differs from the base in one statistic. A yearly rate with drift has no estimate to compare.
@@ -345,7 +333,7 @@ impl Sweep {
     ) -> impl Fn(usize, (Measure, Compared)) -> Option<&'s Difference> {
         let has_drift = self.has_drift();
         move |index, of| {
-            if has_drift && is_rate(of.0.open()) {
+            if has_drift && is_rate(of.0) {
                 return None;
             }
             let mut differences = self.differences[index].iter();
@@ -355,7 +343,6 @@ impl Sweep {
     }
 
     /// What the runs of the recommended configuration, or else of the base, assume: sentences about the weather and more.
-    #[doc(hidden)]
     #[must_use]
     pub fn assumed(&self) -> Vec<&str> {
         let index = self.advice.recommended().unwrap_or(self.base);
@@ -406,13 +393,13 @@ pub(crate) fn distinct<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec
 }
 
 /// Whether a measure depends on the weather alone, so that sweeps compare its rate.
-const fn is_rate(measure: AnyMeasure) -> bool {
-    matches!(measure, AnyMeasure::FalseFailovers | AnyMeasure::Mistakes)
+const fn is_rate(measure: Measure) -> bool {
+    matches!(measure, Measure::FalseFailovers | Measure::Mistakes)
 }
 
 /// The values of a measure in one run. With `days`, what only the weather does is a rate for this many days.
-fn values_of_run(measure: AnyMeasure, run: &RunSummary, days: Option<f64>) -> Vec<f64> {
-    let per_year = || weather_runs::per_year(measure.released()?, run);
+fn values_of_run(measure: Measure, run: &RunSummary, days: Option<f64>) -> Vec<f64> {
+    let per_year = || weather_runs::per_year(measure, run);
     match (days.filter(|_| is_rate(measure)), &run.measures) {
         (Some(days), _) => Vec::from_iter(per_year().map(|it| it * days / DAYS_PER_YEAR)),
         (None, Some(measures)) => values(measure, &[measures]),
@@ -421,14 +408,14 @@ fn values_of_run(measure: AnyMeasure, run: &RunSummary, days: Option<f64>) -> Ve
 }
 
 /// Whether one of these runs has a value of a measure, as far as its seed decides that.
-fn is_sampled(measure: AnyMeasure, runs: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
+fn is_sampled(measure: Measure, runs: &[RunSummary]) -> impl Fn(&RunSummary) -> bool + use<> {
     let samples_weather = weather_runs::samples_weather(runs);
     move |run| !is_rate(measure) || samples_weather(run)
 }
 
 /// Compares runs that have the same seed.
 fn paired(
-    measure: AnyMeasure,
+    measure: Measure,
     compared: Compared,
     runs: &[(&RunSummary, &RunSummary)],
     days: Option<f64>,
@@ -440,7 +427,7 @@ fn paired(
 }
 
 /// Whether all runs took a measure completely. The difference between lower bounds says nothing.
-fn is_complete<'a>(measure: AnyMeasure, runs: impl IntoIterator<Item = &'a RunSummary>) -> bool {
+fn is_complete<'a>(measure: Measure, runs: impl IntoIterator<Item = &'a RunSummary>) -> bool {
     let mut measures = runs.into_iter().filter_map(|it| it.measures.as_ref());
     measures.all(|run| run.why_incomplete(measure).is_none())
 }
@@ -452,15 +439,15 @@ fn differences(data: &SweepData, base: usize, other: usize) -> Vec<MeasureDiffer
     let days = data.has_yearly_rates.then_some(DAYS_PER_YEAR);
     COMPARED
         .into_iter()
-        .filter(|(measure, _)| is_complete(measure.open(), base.iter().chain(other)))
+        .filter(|&(measure, _)| is_complete(measure, base.iter().chain(other)))
         // We compute the yearly rate of false failovers from the weather, so we omit it if the drill has none.
-        .filter(|(measure, _)| days.is_none() || data.has_weather || !is_rate(measure.open()))
+        .filter(|&(measure, _)| days.is_none() || data.has_weather || !is_rate(measure))
         .filter_map(|(measure, compared)| {
-            let counts = [base, other].map(|runs| is_sampled(measure.open(), runs));
+            let counts = [base, other].map(|runs| is_sampled(measure, runs));
             let mut pairs = Vec::from_iter(base.iter().zip(other));
             pairs.retain(|(one, other)| counts[0](one) && counts[1](other));
-            let independent = independence_of(measure.open(), independence).runs(pairs.len());
-            let difference = paired(measure.open(), compared, &pairs, days, independent)?;
+            let independent = independence_of(measure, independence).runs(pairs.len());
+            let difference = paired(measure, compared, &pairs, days, independent)?;
             Some(MeasureDifference {
                 measure,
                 difference,

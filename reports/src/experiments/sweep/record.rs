@@ -4,7 +4,7 @@
 //! every node-timeout, and the shortest one then looks best. So a lower node-timeout needs proof that false failovers stay
 //! rare enough, and a higher one needs false failovers that the record caused.
 
-use redrill_sim::scenario::{AnyMeasure, Measure};
+use redrill_sim::scenario::Measure;
 use serde::Serialize;
 
 use super::goal::{Judged, Judgement};
@@ -31,7 +31,7 @@ impl RecordEvidence {
         let (timeouts, own) = node_timeouts(data)?;
         let rates = |configuration: usize| {
             let judged = judged.get(configuration).into_iter().flatten();
-            let goals = data.all_goals().zip(judged);
+            let goals = data.goals.iter().zip(judged);
             goals.filter(|(goal, _)| limits_false_failovers(goal))
         };
         let is_proven = |index| rates(index).all(|(_, it)| it.judgement == Judgement::Met);
@@ -41,7 +41,10 @@ impl RecordEvidence {
         let lower = timeouts.iter().copied().filter(|timeout| *timeout <= own);
         let current = lower.fold(0.0, f64::max);
         let must_rise = (0..timeouts.len()).any(|it| timeouts[it] >= current && has_too_many(it));
-        let limits = data.all_goals().filter(limits_false_failovers);
+        let limits = data
+            .goals
+            .iter()
+            .filter(|goal| limits_false_failovers(goal));
         let strictest = limits.map(|goal| goal.bound).min_by(f64::total_cmp);
         let justifies = |index: usize| {
             let is_safer = must_rise && timeouts[index] >= own && !has_too_many(index);
@@ -56,7 +59,7 @@ impl RecordEvidence {
 }
 
 /// Every false failover begins with a false suspicion, so a limit for these counts too.
-pub(super) fn limits_false_failovers(goal: &Goal<AnyMeasure>) -> bool {
+pub(super) fn limits_false_failovers(goal: &Goal) -> bool {
     is_rate(goal.measure) && goal.statistic == GoalStatistic::PerDay
 }
 
@@ -66,7 +69,7 @@ pub(super) fn needed_ms(per_day: f64) -> Option<f64> {
 }
 
 /// Whether a record of this length leaves the rate of an event open, however many runs replay it.
-pub(super) fn is_too_short(recorded_ms: f64, goal: &Goal<AnyMeasure>, judged: &Judged) -> bool {
+pub(super) fn is_too_short(recorded_ms: f64, goal: &Goal, judged: &Judged) -> bool {
     let is_count = is_rate(goal.measure) || goal.measure == Measure::LostAckedWrites;
     let days = recorded_ms / DAY_MS;
     let rate = judged.estimate.and_then(|it| poisson_rate(it * days, days));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Verdict;
-use redrill_sim::scenario::{AnyMeasure, Measure, Per, Unit};
+use redrill_sim::scenario::{Measure, Per, Unit};
 use serde::Serialize;
 
 use super::failures::survived_gaps;
@@ -19,7 +19,7 @@ pub(super) const DAY_MS: f64 = 86_400_000.0;
 
 /// The statistics of a configuration.
 #[derive(Clone, PartialEq, Debug, Serialize)]
-pub struct Statistics<M = Measure> {
+pub struct Statistics {
     /// Number of runs.
     pub runs: usize,
     /// Number of runs in which the cluster did not form.
@@ -39,8 +39,8 @@ pub struct Statistics<M = Measure> {
     /// The write gaps of hosts that survived: they were paused, or had bad links. `None` if there
     /// were none.
     pub survived: Option<MeasureStatistics>,
-    /// Statistics of each measure that has values. See also [`super::Sweep::statistics_of`].
-    pub measures: BTreeMap<M, MeasureStatistics>,
+    /// Statistics of each measure that has values.
+    pub measures: BTreeMap<Measure, MeasureStatistics>,
 }
 
 /// The statistics of a measure.
@@ -105,13 +105,12 @@ pub struct Share {
 /// Returns the values of a measure. Lower bounds are infinite (censored): failovers that should have
 /// happened, gaps, and false suspicions that had not ended when the run did. Sums over runs need numbers, so
 /// measures with one value per run keep their bounds, and [`MeasureStatistics::lower_bounds`] counts them.
-#[doc(hidden)]
 #[must_use]
-pub fn values(measure: impl Into<AnyMeasure>, runs: &[&Measures]) -> Vec<f64> {
-    values_in(Scope::Failures, measure.into(), runs)
+pub fn values(measure: Measure, runs: &[&Measures]) -> Vec<f64> {
+    values_in(Scope::Failures, measure, runs)
 }
 
-pub(super) fn values_in(scope: Scope, measure: AnyMeasure, runs: &[&Measures]) -> Vec<f64> {
+pub(super) fn values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
     let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
     match measure.per() {
         Per::Run => values.map(|it| it.value).collect(),
@@ -120,14 +119,13 @@ pub(super) fn values_in(scope: Scope, measure: AnyMeasure, runs: &[&Measures]) -
 }
 
 /// The same values with what is known of those that had not ended.
-pub(super) fn least_values_in(scope: Scope, measure: AnyMeasure, runs: &[&Measures]) -> Vec<f64> {
+pub(super) fn least_values_in(scope: Scope, measure: Measure, runs: &[&Measures]) -> Vec<f64> {
     let values = runs.iter().flat_map(|run| run.values_in(scope, measure));
     values.map(|it| it.value).collect()
 }
 
 impl Statistics {
     /// `recorded_ms` is the length of the recording that the runs replay, if there is one.
-    #[doc(hidden)]
     #[must_use]
     pub fn of(runs: &[RunSummary], recorded_ms: Option<f64>) -> Self {
         let measures = measures_of(runs);
@@ -155,10 +153,9 @@ impl Statistics {
             lost_by_cause,
             survived: MeasureStatistics::survived(&measures, independence),
             measures: Measure::ALL
-                .into_iter()
-                .filter_map(|measure| {
-                    let statistics =
-                        MeasureStatistics::of(measure.open(), &measures, independence)?;
+                .iter()
+                .filter_map(|&measure| {
+                    let statistics = MeasureStatistics::of(measure, &measures, independence)?;
                     Some((measure, statistics))
                 })
                 .collect(),
@@ -217,20 +214,6 @@ impl Statistics {
     pub fn measure(&self, measure: Measure) -> Option<&MeasureStatistics> {
         self.measures.get(&measure)
     }
-
-    /// [`Self::measures`] cannot keep those of a later measure, so we compute them from the runs when they are needed.
-    pub(super) fn of_any(
-        &self,
-        measure: AnyMeasure,
-        runs: &[RunSummary],
-        recorded_ms: Option<f64>,
-    ) -> Option<MeasureStatistics> {
-        if let Some(released) = measure.released() {
-            return self.measure(released).cloned();
-        }
-        let measures = measures_of(runs);
-        MeasureStatistics::of(measure, &measures, Independence::of(recorded_ms, &measures))
-    }
 }
 
 impl MeasureStatistics {
@@ -240,7 +223,7 @@ impl MeasureStatistics {
         self.per_day.filter(|_| !self.per_day_not_tested)
     }
 
-    fn of(measure: AnyMeasure, runs: &[&Measures], independence: Independence) -> Option<Self> {
+    fn of(measure: Measure, runs: &[&Measures], independence: Independence) -> Option<Self> {
         let independence = independence_of(measure, independence);
         let values = values(measure, runs);
         let adds_up = measure.adds_up() && measure.per() == Per::Run;
@@ -289,7 +272,7 @@ impl MeasureStatistics {
 
 /// Recordings contain only pauses and bad links, which no master fails of. So real failures are
 /// independent, and a recording limits only what the background faults cause.
-pub(super) fn independence_of(measure: AnyMeasure, independence: Independence) -> Independence {
+pub(super) fn independence_of(measure: Measure, independence: Independence) -> Independence {
     match measure.per() {
         Per::Failover => Independence::FULL,
         Per::Run | Per::Mistake => independence,
@@ -299,7 +282,6 @@ pub(super) fn independence_of(measure: AnyMeasure, independence: Independence) -
 impl QuantileEstimate {
     /// The bounds follow from the independent ones of the values. Both lists must be in ascending
     /// order.
-    #[doc(hidden)]
     #[must_use]
     pub fn of(sorted: &[f64], independent: &[f64], share: f64) -> Self {
         let estimate = quantile(sorted, share).filter(|value| value.is_finite());
@@ -320,9 +302,8 @@ impl PerDay {
     /// independent events, so their interval is that of a Poisson process. Other events come in
     /// clusters (a failover that loses one write often loses more), so their interval is
     /// bootstrapped over whole runs.
-    #[doc(hidden)]
     #[must_use]
-    pub fn of(measure: AnyMeasure, runs: &[&Measures], independence: Independence) -> Option<Self> {
+    pub fn of(measure: Measure, runs: &[&Measures], independence: Independence) -> Option<Self> {
         let by_run: Vec<(f64, f64)> = runs
             .iter()
             .map(|run| (values(measure, &[run]).iter().sum(), days(run)))
@@ -351,8 +332,8 @@ impl PerDay {
 }
 
 /// Whether the measure counts independent events.
-pub(super) fn has_independent_events(measure: AnyMeasure) -> bool {
-    matches!(measure, AnyMeasure::Failovers | AnyMeasure::FalseFailovers)
+pub(super) fn has_independent_events(measure: Measure) -> bool {
+    matches!(measure, Measure::Failovers | Measure::FalseFailovers)
 }
 
 impl Share {

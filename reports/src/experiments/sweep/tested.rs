@@ -1,6 +1,6 @@
 //! What a drill can show: an objective that it cannot miss is not met, but not tested.
 
-use redrill_sim::scenario::{AnyMeasure, Measure, Per, Scenario};
+use redrill_sim::scenario::{Measure, Per, Scenario};
 use redrill_sim::weather::ZoneOutageKind;
 use serde::{Deserialize, Serialize};
 
@@ -47,13 +47,14 @@ impl Faults {
 }
 
 /// Whether some configuration could miss this objective.
-pub(super) fn can_miss(goal: &Goal<AnyMeasure>, data: &SweepData) -> bool {
+pub(super) fn can_miss(goal: &Goal, data: &SweepData) -> bool {
     // The rate of false failovers is that of the weather.
     let needs_weather = goal.statistic == GoalStatistic::PerDay && data.has_yearly_rates;
-    // `Advice::not_tested` cannot name a later measure. Its runs say themselves if they could not take it.
-    let Some(measure) = goal.measure.released() else {
+    let measure = goal.measure;
+    // These can happen without a fault.
+    if matches!(measure, Measure::StaleReads | Measure::RepeatedWrites) {
         return true;
-    };
+    }
     let has_rate = !is_about_mistakes(measure) || data.has_weather || !needs_weather;
     has_rate && can_show(measure, data)
 }
@@ -79,8 +80,8 @@ pub(super) fn not_tested(data: &SweepData) -> Vec<Measure> {
     if !data.has_goals() {
         return Vec::new();
     }
-    let goals = data.all_goals().filter(|goal| !can_miss(goal, data));
-    let mut measures: Vec<Measure> = goals.filter_map(|goal| goal.measure.released()).collect();
+    let goals = data.goals.iter().filter(|goal| !can_miss(goal, data));
+    let mut measures: Vec<Measure> = goals.map(|goal| goal.measure).collect();
     // To choose a node-timeout, users need to know how often a short one replaces a healthy master.
     let changes_timeout = |axis: &Axis| {
         let is_new = |value| Some(value) != axis.own.as_ref();

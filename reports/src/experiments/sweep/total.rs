@@ -205,7 +205,7 @@ impl Total {
 fn error_of_failures(runs: &[RunSummary], data: &SweepData) -> Option<f64> {
     let of_steps = runs.iter().filter_map(|run| {
         let measures = run.measures.as_ref()?;
-        let gaps = measures.values_in(Scope::Failures, Measure::WriteGap.open());
+        let gaps = measures.values_in(Scope::Failures, Measure::WriteGap);
         let gap_ms = gaps.iter().map(|it| it.value).sum::<f64>() / gaps.len().max(1) as f64;
         Some(data.failures_per_year * gap_ms)
     });

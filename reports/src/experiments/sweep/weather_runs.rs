@@ -75,7 +75,7 @@ impl WeatherRun {
         Self {
             verdict: Verdict::Unknown,
             problem: Some(why),
-            lower_bounds: self.counted(Measure::ALL.into_iter()),
+            lower_bounds: self.counted(Measure::ALL.iter().copied()),
             ..self
         }
     }
@@ -192,11 +192,7 @@ pub(super) fn by_seed(runs: &[RunSummary]) -> Vec<&[WeatherRun]> {
 }
 
 pub(super) fn after_drift(run: &RunSummary) -> Option<&[WeatherRun]> {
-    run.measures
-        .as_ref()?
-        .later()
-        .weather_after_drift
-        .as_deref()
+    run.measures.as_ref()?.weather_after_drift.as_deref()
 }
 
 /// With both placements.

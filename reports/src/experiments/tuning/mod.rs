@@ -7,9 +7,7 @@ pub(crate) mod busy_threshold;
 pub(crate) mod tests;
 mod words;
 
-#[doc(hidden)]
 pub use self::busy_threshold::{BUSY_REASON, BUSY_THRESHOLD, NewTimeout};
-#[doc(hidden)]
 pub use self::words::{LOW_MS, pause_cost};
 
 use serde::{Deserialize, Serialize};
@@ -333,7 +331,6 @@ impl Tuning {
 }
 
 impl Spread {
-    #[doc(hidden)]
     #[must_use]
     pub fn of(experiment: Experiment, runs: &[Trial]) -> Option<Self> {
         let rare = rare_runs(runs);

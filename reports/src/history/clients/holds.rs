@@ -4,7 +4,7 @@
 
 use redrill_sim::judge::programs::{begins_fault, exceeds, unusual_pauses};
 use redrill_sim::log::attempt::Purpose;
-use redrill_sim::log::hidden_event::{HiddenEvent, Silence};
+use redrill_sim::log::attempt::Silence;
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 use rustc_hash::FxHashMap;
 
@@ -16,7 +16,7 @@ const MOMENT_US: u64 = 100_000;
 
 fn silences(trace: &Trace) -> impl Iterator<Item = Silence> {
     trace.records.iter().filter_map(|record| {
-        let HiddenEvent::Silence(silence) = record.event.hidden()? else {
+        let Event::Silence(silence) = &record.event else {
             return None;
         };
         Some(*silence)

@@ -5,8 +5,7 @@ mod replies;
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Routes};
-use redrill_sim::log::hidden_event::Silence;
-use redrill_sim::log::refusals::ErrorCode;
+use redrill_sim::log::attempt::Silence;
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 use rustc_hash::FxHashMap;
@@ -122,7 +121,7 @@ impl Clients {
         }
     }
 
-    pub(super) fn observe(&mut self, record: &Record, code: Option<ErrorCode>) {
+    pub(super) fn observe(&mut self, record: &Record) {
         if let Event::Operation(operation) = &record.event {
             let this = Some((operation.client, record.at_us));
             let outcome = if operation.outcome == Outcome::Lost && self.timeout == this {
@@ -133,7 +132,7 @@ impl Clients {
             if outcome == Outcome::Timeout {
                 self.timeout = this;
             }
-            let list = match operation.write {
+            let list = match operation.write() {
                 Some(_) => &mut self.writes,
                 None => &mut self.reads,
             };
@@ -143,7 +142,7 @@ impl Clients {
                 at_us: record.at_us,
                 slot: operation.slot,
                 client: operation.client,
-                error: ClientError::of(outcome, code),
+                error: ClientError::of(outcome, operation.refusal),
                 is_connect: false,
             });
         } else if let Event::Attempt(attempt) = &record.event {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use litemap::LiteMap;
 use redrill_node::SlotRange;
-use redrill_sim::log::refusals::ErrorCode;
+use redrill_sim::log::trace::ErrorCode;
 use redrill_sim::trace::{NodeNumber, Outcome};
 
 use super::{Clients, Finished};

@@ -30,7 +30,7 @@ impl Measures {
             "a failover has several steps"
         );
         self.failovers.iter().for_each(Failover::assert_in_order);
-        let mut told = self.stories().iter().flat_map(|story| &story.outages);
+        let mut told = self.stories.iter().flat_map(|story| &story.outages);
         assert!(
             told.all(|outage| *outage < self.outages.len()),
             "a story is about no outage"

@@ -2,7 +2,7 @@
 
 use redrill_sim::judge::programs::{HeldUp, Routes};
 use redrill_sim::log::attempt::Attempt;
-use redrill_sim::log::hidden_event::Silence;
+use redrill_sim::log::attempt::Silence;
 use redrill_sim::trace::{ClientNumber, Header, NodeNumber, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
@@ -95,7 +95,11 @@ impl Availability {
 
     /// Takes a finished operation.
     pub(super) fn add(&mut self, operation: &Operation, at_us: u64) {
-        let pair = self.pair(operation.client, operation.slot, operation.write.is_some());
+        let pair = self.pair(
+            operation.client,
+            operation.slot,
+            operation.write().is_some(),
+        );
         for is_write in [true, false] {
             if self.has_failed_connects
                 && operation.outcome == Outcome::Ok
@@ -175,12 +179,13 @@ mod tests {
             client,
             number: 0,
             issued_us: due_ms * 1000,
-            write: Some(1),
+            access: redrill_sim::trace::Access::Write(1),
             key: 1,
             slot: 7,
             node: None,
             requests: 1,
             outcome,
+            refusal: None,
         }
     }
 

@@ -2,14 +2,12 @@
 //!
 //! Expectations, sweeps and reports read measures only through this table.
 
-use redrill_sim::scenario::AnyMeasure;
+use redrill_sim::scenario::Measure;
 use redrill_sim::trace::Evidence;
 use redrill_sim::weather::WeatherKind;
 use rustc_hash::FxHashMap;
 
-use super::{
-    Failover, FailoverHow, LaterValues, Measures, OutageReason, ShardOutage, Value, rounded_to_us,
-};
+use super::{Failover, FailoverHow, Measures, OutageReason, ShardOutage, Value, rounded_to_us};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Definition {
@@ -25,8 +23,6 @@ pub(crate) struct Definition {
 pub(super) enum Source {
     /// One value, if the run has it.
     Run(fn(&Measures) -> Option<f64>),
-    /// One value, for a measure that is newer than release 0.5. Without it, the measure is unknown.
-    Later(fn(&LaterValues) -> Option<f64>),
     /// A time of each failover.
     Failovers(fn(&Failover) -> Option<f64>),
     /// The same for those with a fault from which to count.
@@ -68,9 +64,9 @@ pub(super) enum Headline {
 }
 
 impl Definition {
-    pub(crate) fn of(measure: AnyMeasure) -> Self {
+    pub(crate) fn of(measure: Measure) -> Self {
         use Evidence::{BusTraffic, Drill, FailMarks, Operations, Roles, Suspicions, Votes};
-        use Source::{CausedFailovers, Failovers, Later, Other, Run};
+        use Source::{CausedFailovers, Failovers, Other, Run};
         let new = |reads, source| Self {
             reads,
             source,
@@ -78,68 +74,63 @@ impl Definition {
             is_compared: true,
         };
         match measure {
-            AnyMeasure::FailoverTime => new(&[Roles], Other(failover_times)),
-            AnyMeasure::DetectionTime => {
-                new(&[Suspicions], CausedFailovers(|it| it.first_pfail_ms))
-            }
-            AnyMeasure::AgreementTime => new(
+            Measure::FailoverTime => new(&[Roles], Other(failover_times)),
+            Measure::DetectionTime => new(&[Suspicions], CausedFailovers(|it| it.first_pfail_ms)),
+            Measure::AgreementTime => new(
                 &[Suspicions, FailMarks],
                 CausedFailovers(Failover::agreement_ms),
             ),
-            AnyMeasure::ElectionDelay => new(
+            Measure::ElectionDelay => new(
                 &[FailMarks, Votes],
                 CausedFailovers(Failover::election_delay_ms),
             ),
-            AnyMeasure::VoteTime => new(&[Votes], CausedFailovers(Failover::vote_ms)),
-            AnyMeasure::ConvergenceTime => new(&[Roles], Failovers(Failover::convergence_ms)),
-            AnyMeasure::CatchUpTime => new(&[Operations], Failovers(Failover::catch_up_ms)),
-            AnyMeasure::WriteGap => new(&[Operations], Other(write_gaps)),
-            AnyMeasure::ReadGap => new(&[Operations], Other(read_gaps)),
-            AnyMeasure::WriteUnavailability => {
+            Measure::VoteTime => new(&[Votes], CausedFailovers(Failover::vote_ms)),
+            Measure::ConvergenceTime => new(&[Roles], Failovers(Failover::convergence_ms)),
+            Measure::CatchUpTime => new(&[Operations], Failovers(Failover::catch_up_ms)),
+            Measure::WriteGap => new(&[Operations], Other(write_gaps)),
+            Measure::ReadGap => new(&[Operations], Other(read_gaps)),
+            Measure::WriteUnavailability => {
                 new(&[Operations], Run(|it| Some(it.write_unavailable_ms)))
             }
-            AnyMeasure::ReadUnavailability => {
+            Measure::ReadUnavailability => {
                 new(&[Operations], Run(|it| Some(it.read_unavailable_ms)))
             }
-            AnyMeasure::CoverageGap => {
+            Measure::CoverageGap => {
                 new(&[Roles], Run(|it| Some(it.coverage_gap_ms))).headline(Headline::Always)
             }
-            AnyMeasure::LostAckedWrites => {
+            Measure::LostAckedWrites => {
                 new(&[Operations], Run(|it| Some(it.lost_acked_writes as f64)))
             }
-            AnyMeasure::FalseFailovers => {
+            Measure::FalseFailovers => {
                 new(&[Drill, Roles], Run(|it| Some(it.false_failovers as f64)))
             }
-            AnyMeasure::Failovers => {
+            Measure::Failovers => {
                 new(&[Roles], Run(|it| Some(it.failovers.len() as f64))).not_compared()
             }
-            AnyMeasure::Mistakes => new(
+            Measure::Mistakes => new(
                 &[Drill, Suspicions, FailMarks],
                 Run(|it| Some(it.mistakes.count() as f64)),
             ),
-            AnyMeasure::MistakeTime => {
+            Measure::MistakeTime => {
                 new(&[Drill, Suspicions, FailMarks], Other(mistake_times)).not_compared()
             }
-            AnyMeasure::FailedOperations => {
+            Measure::FailedOperations => {
                 new(&[Operations], Run(|it| it.operations.failed_share)).not_compared()
             }
-            AnyMeasure::LatencyP99 => {
+            Measure::LatencyP99 => {
                 new(&[Operations], Run(|it| Some(it.operations.latency?.p99_ms))).not_compared()
             }
-            AnyMeasure::DualMasterTime => {
-                new(&[Operations, Roles], Run(|it| Some(it.dual_master_ms)))
-                    .headline(Headline::IfAboveZero)
-                    .not_compared()
-            }
-            AnyMeasure::BusBandwidth => new(&[BusTraffic], Run(|it| it.bus_bytes_per_node_s)),
-            AnyMeasure::StaleReads => new(
+            Measure::DualMasterTime => new(&[Operations, Roles], Run(|it| Some(it.dual_master_ms)))
+                .headline(Headline::IfAboveZero)
+                .not_compared(),
+            Measure::BusBandwidth => new(&[BusTraffic], Run(|it| it.bus_bytes_per_node_s)),
+            // An unknown count has its reason in `lower_bounds`, and so becomes a lower bound of 0.
+            Measure::StaleReads => new(
                 &[Operations],
-                Later(|later| Some(later.stale_reads? as f64)),
+                Run(|run| Some(run.stale_reads.unwrap_or(0) as f64)),
             )
             .headline(Headline::IfAboveZero),
-            AnyMeasure::RepeatedWrites => new(&[Operations], Run(repeated_writes)).not_compared(),
-            // The list is in another crate. `cargo lint` names a measure that would come here.
-            _ => unreachable!("{} has no definition", measure.name()),
+            Measure::RepeatedWrites => new(&[Operations], Run(repeated_writes)).not_compared(),
         }
     }
 
@@ -157,21 +148,16 @@ impl Definition {
 impl Measures {
     /// The values of a measure in this run.
     #[must_use]
-    pub fn values(&self, measure: impl Into<AnyMeasure>) -> Vec<Value> {
-        self.values_in(Scope::All, measure.into())
+    pub fn values(&self, measure: Measure) -> Vec<Value> {
+        self.values_in(Scope::All, measure)
     }
 
-    pub(crate) fn values_in(&self, scope: Scope, measure: AnyMeasure) -> Vec<Value> {
+    pub(crate) fn values_in(&self, scope: Scope, measure: Measure) -> Vec<Value> {
         match Definition::of(measure).source {
             Source::Run(of) => {
                 let at_least = self.why_incomplete(measure).is_some();
                 Vec::from_iter(of(self).map(|value| Value { value, at_least }))
             }
-            Source::Later(of) => vec![match of(self.later()) {
-                Some(value) if self.why_incomplete(measure).is_none() => Value::exact(value),
-                Some(value) => Value::at_least(value),
-                None => Value::at_least(0.0),
-            }],
             Source::Failovers(of) => timed(self, scope)
                 .filter_map(of)
                 .map(Value::exact)
@@ -184,13 +170,9 @@ impl Measures {
         }
     }
 
-    pub(crate) fn lacks_later_value(&self, measure: AnyMeasure) -> bool {
-        matches!(Definition::of(measure).source, Source::Later(of) if of(self.later()).is_none())
-    }
-
     /// The measures with which the result of this run begins.
-    pub fn all_headlines(&self) -> impl Iterator<Item = (AnyMeasure, Value)> {
-        AnyMeasure::ALL.iter().filter_map(|&measure| {
+    pub fn headlines(&self) -> impl Iterator<Item = (Measure, Value)> {
+        Measure::ALL.iter().filter_map(|&measure| {
             let is_shown = |it: &Value| match Definition::of(measure).headline {
                 Headline::Never => false,
                 Headline::IfAboveZero => it.value > 0.0,

@@ -4,7 +4,7 @@
 //! workload end the write gap of the shard. So we look at each program alone.
 
 use redrill_sim::log::attempt::Attempt;
-use redrill_sim::log::hidden_event::Silence;
+use redrill_sim::log::attempt::Silence;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
 use tiny_sort::stable::sort_by_key;
 

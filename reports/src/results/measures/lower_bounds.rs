@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::Findings;
-use redrill_sim::scenario::{AnyMeasure, Unit};
+use redrill_sim::scenario::{Measure, Unit};
 use redrill_sim::trace::{Event, Evidence, Header, Phase};
 use serde::{Deserialize, Serialize};
 
@@ -85,13 +85,62 @@ impl Value {
 }
 
 impl Measures {
+    /// Why a measure could not be taken completely. Its true value may be higher, and a 0 means "unknown".
+    pub fn why_incomplete(&self, measure: Measure) -> Option<&str> {
+        self.lower_bounds.get(&measure).map(String::as_str)
+    }
+
     /// The measures of a run that was aborted: all are unknown.
     pub(crate) fn not_taken() -> Self {
         let mut measures = Self::default();
-        for &measure in AnyMeasure::ALL {
-            measures.mark_incomplete(measure, "a run was aborted".to_owned());
+        for &measure in Measure::ALL {
+            measures
+                .lower_bounds
+                .insert(measure, "a run was aborted".to_owned());
         }
         measures
+    }
+}
+
+/// JSON has the reasons in two fields. The manual sends readers to the second one for these measures.
+pub(super) mod json {
+    use std::collections::BTreeMap;
+
+    use redrill_sim::scenario::Measure;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    const IN_SECOND_FIELD: [Measure; 2] = [Measure::StaleReads, Measure::RepeatedWrites];
+
+    type Reasons = BTreeMap<Measure, String>;
+
+    #[derive(Serialize, Deserialize)]
+    struct Fields {
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        lower_bounds: Reasons,
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        more_lower_bounds: Reasons,
+    }
+
+    pub(in super::super) fn serialize<S: Serializer>(
+        all: &Reasons,
+        out: S,
+    ) -> Result<S::Ok, S::Error> {
+        let reasons = all.clone().into_iter();
+        let (more_lower_bounds, lower_bounds) =
+            reasons.partition(|(measure, _)| IN_SECOND_FIELD.contains(measure));
+        let fields = Fields {
+            lower_bounds,
+            more_lower_bounds,
+        };
+        fields.serialize(out)
+    }
+
+    pub(in super::super) fn deserialize<'de, D: Deserializer<'de>>(
+        run: D,
+    ) -> Result<Reasons, D::Error> {
+        let mut fields = Fields::deserialize(run)?;
+        fields.lower_bounds.extend(fields.more_lower_bounds);
+        Ok(fields.lower_bounds)
     }
 }
 
@@ -101,7 +150,7 @@ pub(super) fn of(
     findings: &Findings,
     clients: &Availability,
     is_down: bool,
-) -> BTreeMap<AnyMeasure, String> {
+) -> BTreeMap<Measure, String> {
     let trace = history.trace;
     let is_complete = (trace.records.iter().rev()).any(|it| it.event.begins(Phase::Done));
     let is_open = is_down || history.longest_outage().is_lower_bound;
@@ -110,11 +159,11 @@ pub(super) fn of(
     let has_pauses = faults.any(|(fault, _)| fault.spares_the_host());
     let was_failing = |is_write| is_open || !has_pauses && clients.was_cut_short(is_write);
     let growing = [
-        (AnyMeasure::CoverageGap, is_open),
-        (AnyMeasure::WriteUnavailability, was_failing(true)),
-        (AnyMeasure::ReadUnavailability, was_failing(false)),
+        (Measure::CoverageGap, is_open),
+        (Measure::WriteUnavailability, was_failing(true)),
+        (Measure::ReadUnavailability, was_failing(false)),
     ];
-    let why = |measure: AnyMeasure| {
+    let why = |measure: Measure| {
         let definition = Definition::of(measure);
         let lacks = trace.header.lacks(definition.reads);
         if !lacks.is_empty() {
@@ -128,7 +177,7 @@ pub(super) fn of(
             grows.then(|| "the drill ended before the outage did".to_owned())
         }
     };
-    AnyMeasure::ALL
+    Measure::ALL
         .iter()
         .filter_map(|&measure| Some((measure, why(measure)?)))
         .collect()
@@ -139,7 +188,7 @@ pub(super) fn of(
     clippy::wildcard_enum_match_arm,
     reason = "the others have no values without clients, or do not need them"
 )]
-fn of_clients(measure: AnyMeasure, history: &History<'_>, findings: &Findings) -> Option<String> {
+fn of_clients(measure: Measure, history: &History<'_>, findings: &Findings) -> Option<String> {
     let trace = history.trace;
     let has = |is_write: bool| {
         let mut events = trace
@@ -147,27 +196,27 @@ fn of_clients(measure: AnyMeasure, history: &History<'_>, findings: &Findings) -
             .iter()
             .map(|it| &it.event)
             .filter(|event| history.part.includes(event));
-        events.any(|it| matches!(it, Event::Operation(it) if it.write.is_some() == is_write))
+        events.any(|it| matches!(it, Event::Operation(it) if it.write().is_some() == is_write))
     };
     let ledger = &findings.ledger;
     match measure {
-        AnyMeasure::WriteUnavailability | AnyMeasure::DualMasterTime if !has(true) => {
+        Measure::WriteUnavailability | Measure::DualMasterTime if !has(true) => {
             Some("no client wrote".to_owned())
         }
-        AnyMeasure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
-        AnyMeasure::LostAckedWrites if !trace.header.has(Evidence::ClientWrites) => Some(
+        Measure::ReadUnavailability if !has(false) => Some("no client read".to_owned()),
+        Measure::LostAckedWrites if !trace.header.has(Evidence::ClientWrites) => Some(
             "not checked, because a client used TLS, a write command that redrill does not know, or very large keys"
                 .to_owned(),
         ),
-        AnyMeasure::LostAckedWrites if ledger.evicted_or_lost > 0 => Some(format!(
+        Measure::LostAckedWrites if ledger.evicted_or_lost > 0 => Some(format!(
             "servers evicted keys, so {} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),
             grouped(ledger.acknowledged as u64)
         )),
-        AnyMeasure::LostAckedWrites if ledger.unchecked > 0 && expiry_hides_versions(&trace.header) => Some(
+        Measure::LostAckedWrites if ledger.unchecked > 0 && expiry_hides_versions(&trace.header) => Some(
             "keys that expire hid which writes the real servers had. Built-in nodes can tell".to_owned(),
         ),
-        AnyMeasure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
+        Measure::LostAckedWrites if ledger.unchecked > 0 => Some(format!(
             "{} of {} acknowledged writes could not be checked",
             grouped(ledger.unchecked as u64),
             grouped(ledger.acknowledged as u64)

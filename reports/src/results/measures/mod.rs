@@ -12,14 +12,12 @@ mod bus;
 mod definitions;
 mod failovers;
 mod late_programs;
-mod later;
 mod lower_bounds;
 mod meanwhile;
 mod mistakes;
 mod old_data;
 mod outages;
 mod own_figures;
-#[doc(hidden)]
 pub mod programs;
 mod redirects;
 mod run_facts;
@@ -31,35 +29,31 @@ mod subjects;
 mod supervised;
 #[cfg(test)]
 mod tests;
-mod unanswered;
 mod unfinished;
 mod unprotected;
 mod upper_bounds;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 
 use litemap::LiteMap;
-use redrill_sim::checkers::{ClusterModel, Findings, LossGroup};
-use redrill_sim::scenario::{AnyMeasure, Measure};
+use redrill_sim::checkers::{ClusterModel, Findings, LossGroup, StepWrites};
+use redrill_sim::scenario::Measure;
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, RunTimes, ms, since_ms};
-#[doc(hidden)]
 pub use crate::results::facts::Blame;
 use crate::results::facts::Unsaved;
+use crate::results::summary::weather_run::WeatherRun;
 use crate::statistics::quantile;
 
-#[doc(hidden)]
-pub use crate::released::Annex;
 pub use aftermath::{Aftermath, Problem};
 pub(crate) use definitions::{Definition, Scope};
 pub use failovers::{Failover, FailoverHow};
-pub(crate) use later::LaterValues;
 pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
-#[doc(hidden)]
 pub use old_data::lost_unsaved;
 pub use outages::{OutageReason, ShardOutage};
 pub(crate) use run_facts::RunFacts;
@@ -67,17 +61,17 @@ pub use side_effects::SideEffect;
 pub use stories::{Because, Story, StoryEvent, StoryEventKind};
 pub(crate) use stories::{MOST_LINES, Moment, Subject, Tale, arranged, lines};
 pub(crate) use subjects::Sample;
-pub use unanswered::Unanswered;
 pub use unprotected::longest_without_replica_ms;
-#[doc(hidden)]
 pub use unprotected::{Exposure, exposure};
 
 use aftermath::States;
 use availability::Availability;
 use bus::Bus;
 use mistakes::MistakeRecorder;
+use programs::ProgramResult;
 use redirects::Redirects;
 use side_effects::ReplicaTroubles;
+use stale_reads::StaleReads;
 use stranded_clients::StrandedClients;
 use unprotected::Unprotected;
 
@@ -99,9 +93,6 @@ pub struct Measures {
     /// The state in which the drill left the cluster. `None`: the event log does not say it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub aftermath: Option<Aftermath>,
-    /// The outages of masters that no failover answered: an old name, see [`Unanswered`].
-    #[serde(default)]
-    pub unanswered: Vec<Unanswered>,
     /// Number of promotions that nothing justifies. An outage justifies a failover if the old master
     /// was down, paused, or unable to reach a quorum of masters for at least the node-timeout before
     /// the promotion. A pause by the weather that ended by itself never justifies one, however
@@ -140,10 +131,38 @@ pub struct Measures {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_evicted: bool,
     pub operations: Operations,
-    /// Reads as the list of the user's own clients, and carries what the other fields cannot say about later measures.
-    #[doc(hidden)]
-    #[serde(flatten)]
-    pub programs: Annex,
+    /// The user's own clients.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramResult>,
+    /// Number of reads that returned an older value than an acknowledged write. `None`: unknown.
+    #[serde(default)]
+    pub stale_reads: Option<u64>,
+    /// The writes of steps and scripts that the search for lost writes cannot follow.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unchecked_writes: Option<NonZeroUsize>,
+    /// The values of the limits that name a client or a shard, by their text.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) limited: BTreeMap<String, Sample>,
+    /// For the measures without a value in a calm run: see [`Sample::ceiling`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) ceilings: BTreeMap<Measure, f64>,
+    /// For the measures that the log shows only in part: see [`Sample::upper_bound`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) upper_bounds: BTreeMap<Measure, f64>,
+    /// A warning, if a limit is met only because it is about all clients together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hidden_miss: Option<String>,
+    /// One for each outage, each group of lost writes, and the first broken invariant. Sweeps have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stories: Vec<Story>,
+    #[serde(skip)]
+    pub(crate) facts: Unsaved<Option<Box<RunFacts>>>,
+    /// For how long each master was away that was replaced although it had only paused, or had not failed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replaced_after_pauses_ms: Vec<f64>,
+    /// In a sweep: the runs of the weather once more, after failovers have moved the masters. `None`: that changes nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub weather_after_drift: Option<Vec<WeatherRun>>,
     /// Bytes per second that a node sent on the cluster bus under load, averaged over the nodes.
     /// `None` if the world does not count them.
     #[serde(default)]
@@ -151,8 +170,8 @@ pub struct Measures {
     /// The effect of each step that took place.
     pub steps: Vec<StepMeasure>,
     /// The measures that could not be taken completely, each with the reason. Their true values may be higher, and a 0 means
-    /// "unknown". [`Self::values`] has both together. See also [`Self::why_incomplete`].
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    /// "unknown". [`Self::values`] has both together.
+    #[serde(flatten, with = "lower_bounds::json")]
     pub lower_bounds: BTreeMap<Measure, String>,
 }
 
@@ -206,6 +225,14 @@ impl Measures {
         self.failovers.iter().filter(|it| !it.host_survived())
     }
 
+    /// Takes the names of programs, with what they have handed over. The last value of each counts.
+    pub fn set_values(&mut self, values: &[(String, String)]) {
+        for program in &mut self.programs {
+            let last = values.iter().rfind(|(name, _)| *name == program.name);
+            program.value = last.map(|(_, json)| json.clone());
+        }
+    }
+
     /// Measures a run. `findings` is the result of [`redrill_sim::checkers::check`].
     #[must_use]
     pub fn of(trace: &Trace, findings: &Findings) -> Self {
@@ -231,11 +258,7 @@ impl Measures {
         let mut lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
         let log = stories::Log::new(history);
         let (outages, tales) = outages::all(history, &log, findings);
-        let later = LaterValues {
-            stories: tales.iter().map(|tale| tale.story(&log.names)).collect(),
-            replaced_after_pauses_ms: failovers::pauses_ms(history),
-            ..LaterValues::of(trace, findings, &tally, &mut lower_bounds)
-        };
+        let stale_reads = tally.stale_reads(trace, findings, &mut lower_bounds);
         let failovers = failovers::all(history);
         let load_end_us = times.load_end_us();
         let unavailable = tally.availability.end(load_end_us);
@@ -254,9 +277,9 @@ impl Measures {
         let programs = programs::all(history, findings, is_down);
         let operations = tally.operations.sum();
         let doubt = programs::doubt_of_failures(history, &programs);
-        lower_bounds.extend(doubt.map(|why| (AnyMeasure::FailedOperations, why.to_owned())));
+        lower_bounds.extend(doubt.map(|why| (Measure::FailedOperations, why.to_owned())));
         let doubt = programs::doubt_of_repeats(trace, &programs);
-        lower_bounds.extend(doubt.map(|why| (AnyMeasure::RepeatedWrites, why)));
+        lower_bounds.extend(doubt.map(|why| (Measure::RepeatedWrites, why)));
         let mut measures = Self {
             observed_ms: ms(load_end_us.saturating_sub(times.formed_us)),
             false_failovers: count(failovers.iter().filter(|failover| failover.is_false)),
@@ -268,13 +291,12 @@ impl Measures {
                 .map(|aside| SideEffect::of(aside, times, &log.names))
                 .collect(),
             aftermath,
-            unanswered: unanswered::all(history),
             mistakes: tally.mistakes.end(load_end_us),
             write_unavailable_ms: unavailable.writes_ms,
             read_unavailable_ms: unavailable.reads_ms,
             bus_bytes_per_node_s: tally.bus.bytes_per_node_s(),
             coverage_gap_ms: history.longest_outage().ms(),
-            dual_master_ms: ms(findings.coverage.dual_master_us()),
+            dual_master_ms: ms(findings.dual_master_us()),
             lost_acked_writes: findings.ledger.lost.len() as u64,
             evicted_keys: Some(findings.ledger.evicted as u64).filter(|keys| *keys > 0),
             has_evicted: tally.states.has_evicted(),
@@ -284,10 +306,15 @@ impl Measures {
             losses: findings.ledger.groups(),
             lost_shards: old_data::lost_shards(trace),
             operations,
-            programs: Annex::new(programs, later, findings),
-            lower_bounds: BTreeMap::new(),
+            programs,
+            stale_reads,
+            unchecked_writes: NonZeroUsize::new(StepWrites::of(trace).unchecked.len()),
+            stories: tales.iter().map(|tale| tale.story(&log.names)).collect(),
+            replaced_after_pauses_ms: failovers::pauses_ms(history),
+            lower_bounds,
+            ..Self::default()
         };
-        measures.later_mut().facts = Unsaved(Some(Box::new(RunFacts {
+        measures.facts = Unsaved(Some(Box::new(RunFacts {
             steps: log.steps(),
             failing: run_facts::failing(history),
             names: log.names,
@@ -299,10 +326,7 @@ impl Measures {
             has_script_returned: None,
             has_replaced_script: failovers::has_replaced_script(history),
         })));
-        for (measure, why) in lower_bounds {
-            measures.mark_incomplete(measure, why);
-        }
-        measures.later_mut().upper_bounds = upper_bounds::of(history, &measures);
+        measures.upper_bounds = upper_bounds::of(history, &measures);
         measures.assert_consistent();
         measures
     }
@@ -369,6 +393,22 @@ impl<'a> Tally<'a> {
             tally.operations.fail(Outcome::TooManyRedirects);
         }
         tally
+    }
+
+    /// Adds to `lower_bounds` why the count is incomplete.
+    fn stale_reads(
+        &self,
+        trace: &Trace,
+        findings: &Findings,
+        lower_bounds: &mut BTreeMap<Measure, String>,
+    ) -> Option<u64> {
+        let ledger = &findings.ledger;
+        let has_evicted = self.states.has_evicted() || ledger.evicted + ledger.evicted_or_lost > 0;
+        let stale = StaleReads::of(trace, has_evicted);
+        if let Some(doubt) = stale.doubt.clone() {
+            lower_bounds.entry(Measure::StaleReads).or_insert(doubt);
+        }
+        stale.count(!lower_bounds.contains_key(&Measure::StaleReads))
     }
 }
 

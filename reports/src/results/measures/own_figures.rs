@@ -44,7 +44,8 @@ pub(super) fn standstill(
     length: Length,
 ) -> Standstill {
     let routes = Routes::new(trace.header.nodes.iter().map(|node| &node.slots));
-    let same = operations(trace, client).filter(|operation| operation.write.is_some() == is_write);
+    let same =
+        operations(trace, client).filter(|operation| operation.write().is_some() == is_write);
     let mut shards = same.map(|operation| routes.shard(operation.slot));
     let first = shards.next();
     Standstill {

@@ -54,40 +54,33 @@ impl RunFacts {
 impl Measures {
     /// `None` in a sweep, and in a result that was read from JSON.
     pub(crate) fn facts(&self) -> Option<&RunFacts> {
-        self.later().facts.0.as_deref()
+        self.facts.0.as_deref()
     }
 
     pub(crate) fn facts_mut(&mut self) -> Option<&mut RunFacts> {
-        self.later_mut().facts.0.as_deref_mut()
+        self.facts.0.as_deref_mut()
     }
 
     /// They would be most of a sweep.
-    #[doc(hidden)]
     pub fn forget_stories(&mut self) {
-        let later = self.later_mut();
-        later.stories = Vec::new();
-        later.facts.0 = None;
+        self.stories = Vec::new();
+        self.facts.0 = None;
     }
 
     /// Names a known Redis bug as the cause of an outage, and of the other outages in its story.
     /// If `outage` is `None`, it names the bug as the cause of the broken invariant.
-    #[doc(hidden)]
     pub fn blame_known_bug(&mut self, outage: Option<usize>, blame: Blame) {
-        let later = self.later_mut();
-        let Some(RunFacts { tales, names, .. }) = later.facts.0.as_deref_mut() else {
+        let Some(RunFacts { tales, names, .. }) = self.facts.0.as_deref_mut() else {
             return;
         };
-        let found =
-            tales
-                .iter_mut()
-                .zip(&mut later.stories)
-                .find(|(tale, _)| match &tale.subject {
-                    Subject::Outage(_, indexes) => {
-                        outage.is_some_and(|index| indexes.contains(&index))
-                    }
-                    Subject::Violation(..) => outage.is_none(),
-                    Subject::Loss(_) => false,
-                });
+        let found = tales
+            .iter_mut()
+            .zip(&mut self.stories)
+            .find(|(tale, _)| match &tale.subject {
+                Subject::Outage(_, indexes) => outage.is_some_and(|index| indexes.contains(&index)),
+                Subject::Violation(..) => outage.is_none(),
+                Subject::Loss(_) => false,
+            });
         let Some((tale, story)) = found else {
             return;
         };

@@ -26,7 +26,6 @@ pub struct SideEffect {
     /// What happened and why, in one or two sentences.
     pub explanation: String,
     /// Whether clients still had not found a node when the run ended, although all faults were over.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_lost_clients: bool,
 }

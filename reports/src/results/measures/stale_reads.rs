@@ -4,8 +4,8 @@
 //! acknowledged before the other began. Writes that overlap have no order, and a write without an acknowledgement can take
 //! effect at any later time. So each counted read is certainly stale, although the servers may have ordered more writes.
 
-use redrill_sim::log::reads::Reads;
 use redrill_sim::scenario::effects::Effect;
+use redrill_sim::trace::{Access, Returned};
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use rustc_hash::FxHashMap;
 
@@ -97,31 +97,46 @@ struct Tally {
 impl Tally {
     fn of(trace: &Trace) -> Self {
         let mut tally = Self::default();
-        let mut reads = Reads::of(trace);
+        let operations = || {
+            trace.records.iter().filter_map(|record| {
+                let Event::Operation(operation) = &record.event else {
+                    return None;
+                };
+                Some((record.at_us, operation))
+            })
+        };
+        // Keeping the writes is most of the work, and most drills only write.
+        let has_replies = operations().any(|(_, operation)| {
+            matches!(
+                operation.access,
+                Access::Read(Returned::NoKey | Returned::Value(_))
+            )
+        });
         let mut writes = Writes::default();
-        for record in &trace.records {
-            let Event::Operation(operation) = &record.event else {
-                continue;
-            };
-            tally.reads += u64::from(operation.write.is_none());
+        for (at_us, operation) in operations() {
+            tally.reads += u64::from(operation.write().is_none());
             if operation.outcome != Outcome::Ok {
                 continue;
             }
-            if let Some(value) = operation.write {
-                if !reads.is_empty() {
-                    writes.acknowledge(operation, value, record.at_us);
+            match operation.access {
+                Access::Write(value) if has_replies => writes.acknowledge(operation, value, at_us),
+                Access::Write(_) => {}
+                Access::Read(Returned::Unknown) => tally.unseen += 1,
+                Access::Read(Returned::NoKey) => tally.add(writes.judge(operation, None)),
+                Access::Read(Returned::Value(value)) => {
+                    tally.add(writes.judge(operation, Some(value)))
                 }
-            } else if let Some(read) = reads.take(operation) {
-                match writes.judge(operation, read.returned) {
-                    Freshness::Allowed => {}
-                    Freshness::Older => tally.older += 1,
-                    Freshness::Missing => tally.missing += 1,
-                }
-            } else {
-                tally.unseen += 1;
             }
         }
         tally
+    }
+
+    const fn add(&mut self, read: Freshness) {
+        match read {
+            Freshness::Allowed => {}
+            Freshness::Older => self.older += 1,
+            Freshness::Missing => self.missing += 1,
+        }
     }
 }
 
@@ -191,12 +206,13 @@ mod tests {
             client: 0,
             number: 0,
             issued_us,
-            write: None,
+            access: Access::Read(Returned::Unknown),
             key: 7,
             slot: 0,
             node: None,
             requests: 1,
             outcome: Outcome::Ok,
+            refusal: None,
         }
     }
 

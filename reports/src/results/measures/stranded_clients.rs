@@ -183,7 +183,7 @@ impl<'a> StrandedClients<'a> {
         at_us: u64,
     ) {
         let client = operation.client;
-        let are_writes = operation.write.is_some();
+        let are_writes = operation.write().is_some();
         let due_us = operation.issued_us;
         self.note_reply(operation);
         if operation.outcome == Outcome::Ok {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::subject::{Clients, Subject};
-use redrill_sim::scenario::{AnyMeasure, Comparison, Expectation, Per, Statistic};
+use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic};
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
@@ -22,8 +22,8 @@ use crate::results::facts::OwnFigures;
 use crate::results::summary::measured;
 
 /// With whether it is about writes.
-pub(super) const GAPS: [(AnyMeasure, bool); 2] =
-    [(AnyMeasure::WriteGap, true), (AnyMeasure::ReadGap, false)];
+pub(super) const GAPS: [(Measure, bool); 2] =
+    [(Measure::WriteGap, true), (Measure::ReadGap, false)];
 
 const SILENT: &str =
     "it paused for unusually long, and no run without faults shows whether it always does";
@@ -50,7 +50,7 @@ pub(crate) struct Sample {
 
 impl Sample {
     /// Whether values are missing.
-    pub(crate) const fn has_gaps(&self, measure: AnyMeasure) -> bool {
+    pub(crate) const fn has_gaps(&self, measure: Measure) -> bool {
         match measure.per() {
             Per::Run => self.values.is_empty(),
             Per::Failover | Per::Mistake => self.why_incomplete.is_some(),
@@ -108,13 +108,13 @@ impl Sample {
 }
 
 impl Measures {
-    pub(crate) fn sample(&self, measure: AnyMeasure) -> Sample {
+    pub(crate) fn sample(&self, measure: Measure) -> Sample {
         Sample {
             values: self.values(measure),
             why_incomplete: self.why_incomplete(measure).map(str::to_owned),
             subject: Subject::default(),
-            ceiling: self.later().ceilings.get(&measure).copied(),
-            upper_bound: self.later().upper_bounds.get(&measure).copied(),
+            ceiling: self.ceilings.get(&measure).copied(),
+            upper_bound: self.upper_bounds.get(&measure).copied(),
         }
     }
 
@@ -124,11 +124,7 @@ impl Measures {
     }
 
     /// See [`Sample::ceiling`]. A client can wait without an outage, so that of a gap is at least the longest wait.
-    fn ceiling(
-        &self,
-        measure: AnyMeasure,
-        longest: impl Fn(bool) -> Option<Length>,
-    ) -> Option<f64> {
+    fn ceiling(&self, measure: Measure, longest: impl Fn(bool) -> Option<Length>) -> Option<f64> {
         let had_no_occasion = self.is_calm() && self.values(measure).is_empty();
         if !had_no_occasion || measure.per() == Per::Run || self.why_incomplete(measure).is_some() {
             return None;
@@ -140,9 +136,8 @@ impl Measures {
     }
 
     /// For the limit with this text.
-    pub(crate) fn sample_for(&self, measure: AnyMeasure, limit: &str) -> Sample {
-        self.later()
-            .limited
+    pub(crate) fn sample_for(&self, measure: Measure, limit: &str) -> Sample {
+        self.limited
             .get(limit)
             .cloned()
             .unwrap_or_else(|| self.sample(measure))
@@ -157,22 +152,20 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
         measured: LiteMap::new(),
     };
     // Also for those without a limit, because the objectives of a sweep are not in the log.
-    for &measure in AnyMeasure::ALL {
+    for &measure in Measure::ALL {
         let longest = |is_write| history.longest_gap_or_wait(is_write);
         if let Some(ceiling) = measures.ceiling(measure, longest) {
-            measures.later_mut().ceilings.insert(measure, ceiling);
+            measures.ceilings.insert(measure, ceiling);
         }
     }
-    for limit in trace.all_expectations() {
-        if let Some(subject) = trace.subject_of(&limit.text) {
-            measures
-                .later_mut()
-                .limited
-                .insert(limit.text.clone(), parts.sample(&limit, subject));
+    for limit in trace.limits() {
+        if !limit.subject.is_whole_run() {
+            let sample = parts.sample(limit, &limit.subject);
+            measures.limited.insert(limit.text.clone(), sample);
         }
-        if measures.later().hidden_miss.is_none() {
+        if measures.hidden_miss.is_none() {
             let together = measures.sample_for(limit.measure, &limit.text);
-            measures.later_mut().hidden_miss = parts.hidden_miss(&limit, together);
+            measures.hidden_miss = parts.hidden_miss(limit, together);
         }
     }
     if let Some(facts) = measures.facts_mut() {
@@ -190,15 +183,15 @@ struct Parts<'t> {
 struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
-    waits: LiteMap<AnyMeasure, Length>,
+    waits: LiteMap<Measure, Length>,
     /// The measures of a program for which it had done its work before the first fault.
-    untested: LiteMap<AnyMeasure, &'static str>,
+    untested: LiteMap<Measure, &'static str>,
     /// If the part is one program, and that has sent a command.
     own_figures: Option<OwnFigures>,
 }
 
 impl Parts<'_> {
-    fn sample(&mut self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
+    fn sample(&mut self, limit: &Expectation, subject: &Subject) -> Sample {
         let found = if subject.clients == Some(Clients::EachProgram) {
             let programs = self.tested_programs(limit.measure, subject);
             let each = programs.iter().map(|program| self.sample(limit, program));
@@ -240,7 +233,7 @@ impl Parts<'_> {
     }
 
     /// A program that only puts data there first must not leave the limits of the others open.
-    fn tested_programs(&mut self, measure: AnyMeasure, subject: &Subject) -> Vec<Subject> {
+    fn tested_programs(&mut self, measure: Measure, subject: &Subject) -> Vec<Subject> {
         let all = Vec::from_iter(programs_for(self.trace, measure, subject));
         let mut tested = all.clone();
         tested.retain(|program| {
@@ -251,7 +244,7 @@ impl Parts<'_> {
     }
 
     /// The other clients can end the gap of a program that hangs.
-    fn hidden_miss(&mut self, limit: &Expectation<AnyMeasure>, together: Sample) -> Option<String> {
+    fn hidden_miss(&mut self, limit: &Expectation, together: Sample) -> Option<String> {
         let clients = &self.trace.header.clients;
         let may_hide = limit.measure.is_of_client()
             && matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual)
@@ -288,21 +281,21 @@ limit.text, measured(&result)))
 /// The programs with the operations that a measure is about. A load generator has none, and a reader no write.
 fn programs_for(
     trace: &Trace,
-    measure: AnyMeasure,
+    measure: Measure,
     subject: &Subject,
 ) -> impl Iterator<Item = Subject> {
     let unfit = [
-        (AnyMeasure::WriteUnavailability, false),
-        (AnyMeasure::LostAckedWrites, false),
-        (AnyMeasure::ReadUnavailability, true),
+        (Measure::WriteUnavailability, false),
+        (Measure::LostAckedWrites, false),
+        (Measure::ReadUnavailability, true),
     ];
     let part = part_of(trace, subject);
     let users = trace.records.iter().filter_map(|record| {
         let Event::Operation(operation) = &record.event else {
             return None;
         };
-        let fits =
-            part?.includes(&record.event) && !unfit.contains(&(measure, operation.write.is_some()));
+        let fits = part?.includes(&record.event)
+            && !unfit.contains(&(measure, operation.write().is_some()));
         fits.then_some(usize::from(operation.client))
     });
     let users: BTreeSet<usize> = users.collect();
@@ -335,24 +328,24 @@ fn part_of<'t>(trace: &'t Trace, subject: &Subject) -> Option<Part<'t>> {
 
 /// A program has lost only what it has seen confirmed.
 fn leave_out_overtaken(measures: &mut Measures) {
-    let measure = AnyMeasure::LostAckedWrites;
+    let measure = Measure::LostAckedWrites;
     let doubtful: u64 = measures.programs.iter().map(|own| own.lost_overtaken).sum();
     if doubtful > 0 && measures.why_incomplete(measure).is_none() {
         let most = measures.lost_acked_writes as f64;
-        measures.later_mut().upper_bounds.insert(measure, most);
+        measures.upper_bounds.insert(measure, most);
         measures.lost_acked_writes -= doubtful;
-        measures.mark_incomplete(measure, OVERTAKEN.to_owned());
+        measures.lower_bounds.insert(measure, OVERTAKEN.to_owned());
     }
 }
 
 /// The faults can still lose what a program has written before them.
-fn untested(history: &History<'_>, measures: &Measures) -> LiteMap<AnyMeasure, &'static str> {
+fn untested(history: &History<'_>, measures: &Measures) -> LiteMap<Measure, &'static str> {
     let (Some(_), [program]) = (history.part.client, &measures.programs[..]) else {
         return LiteMap::new();
     };
     if program.exposure == Exposure::EndedEarly {
-        let all = AnyMeasure::ALL.iter().copied();
-        let others = all.filter(|measure| *measure != AnyMeasure::LostAckedWrites);
+        let all = Measure::ALL.iter().copied();
+        let others = all.filter(|measure| *measure != Measure::LostAckedWrites);
         return others.map(|measure| (measure, ENDED_EARLY)).collect();
     }
     let ceased = GAPS
@@ -403,12 +396,12 @@ impl MeasuredPart {
             let longest = unlisted.or_else(|| history.longest_wait(is_write));
             waits.extend(longest.map(|wait| (gap, wait)));
             if history.has_unexplained_silence(is_write) {
-                measures.mark_incomplete(gap, SILENT.to_owned());
+                measures.lower_bounds.insert(gap, SILENT.to_owned());
             }
         }
         let untested = untested(&history, &measures);
         for (measure, why) in untested.iter() {
-            measures.mark_incomplete(*measure, (*why).to_owned());
+            measures.lower_bounds.insert(*measure, (*why).to_owned());
         }
         Some(Self {
             measures,
@@ -418,7 +411,7 @@ impl MeasuredPart {
         })
     }
 
-    fn sample(&self, limit: &Expectation<AnyMeasure>, subject: &Subject) -> Sample {
+    fn sample(&self, limit: &Expectation, subject: &Subject) -> Sample {
         let mut sample = Sample {
             subject: subject.clone(),
             ..self.measures.sample(limit.measure)

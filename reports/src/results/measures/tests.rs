@@ -169,12 +169,13 @@ fn operation(outcome: Outcome, took_us: u64) -> Operation {
         client: 0,
         number: 0,
         issued_us: 1_000_000,
-        write: None,
+        access: redrill_sim::trace::Access::new(None),
         key: took_us,
         slot: 1,
         node: None,
         requests: 1,
         outcome,
+        refusal: None,
     }
 }
 

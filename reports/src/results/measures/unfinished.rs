@@ -2,7 +2,7 @@
 //! drill says.
 
 use redrill_node::Fact;
-use redrill_sim::log::hidden_event::StepNumbers;
+use redrill_sim::log::trace::StepNumbers;
 use redrill_sim::trace::{Event, Record};
 use rustc_hash::FxHashMap;
 

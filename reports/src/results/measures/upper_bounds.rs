@@ -2,21 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::AnyMeasure;
+use redrill_sim::scenario::Measure;
 
 use super::subjects::GAPS;
 use super::{Measures, failovers};
 use crate::history::{History, ms};
 
 /// For those that have a lower bound among their values.
-pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<AnyMeasure, f64> {
+pub(super) fn of(history: &History<'_>, measures: &Measures) -> BTreeMap<Measure, f64> {
     let bounded = GAPS.into_iter().filter(|(gap, _)| {
         measures.why_incomplete(*gap).is_none()
             && measures.values(*gap).iter().any(|value| value.at_least)
     });
     bounded
         .filter_map(|(gap, is_write)| Some((gap, ms(most_us(history, is_write)?))))
-        .chain(most_failed(history, measures).map(|most| (AnyMeasure::FailedOperations, most)))
+        .chain(most_failed(history, measures).map(|most| (Measure::FailedOperations, most)))
         .collect()
 }
 

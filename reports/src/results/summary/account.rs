@@ -19,7 +19,7 @@ impl<'a> Assessment<'a> {
                     .and_then(|facts| facts.tales.get(index)?.impact())
                     .is_some_and(|impact| impact.is_told)
             };
-            run.stories()
+            run.stories
                 .iter()
                 .enumerate()
                 .filter(move |(index, _)| !is_told(*index))

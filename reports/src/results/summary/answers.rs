@@ -159,7 +159,7 @@ impl Assessment<'_> {
         } else if lost.at_least {
             self.unknown(Measure::LostAckedWrites)
         } else {
-            let has_unchecked = |run: &Measures| run.later().unchecked_writes.is_some();
+            let has_unchecked = |run: &Measures| run.unchecked_writes.is_some();
             let has_none = self.result(Invariant::D) == Some(RuleResult::NotTested);
             match (has_none, self.measures().any(has_unchecked)) {
                 (true, true) => "unknown: the log does not show the writes of these steps",

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::fmt;
 
-use redrill_sim::scenario::AnyMeasure;
+use redrill_sim::scenario::Measure;
 use tiny_sort::stable::sort_by_key;
 
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
@@ -16,7 +16,6 @@ use crate::results::measures::Measures;
 /// The sentence that a released list of [`RunSummary`] has about an issue. The list decides the kind of the issue, and
 /// the sentence can only be shown.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(hidden)]
 pub struct Shown<'a>(&'a str);
 
 impl fmt::Display for Shown<'_> {
@@ -27,7 +26,6 @@ impl fmt::Display for Shown<'_> {
 
 /// A reason not to pass.
 #[derive(Clone, Copy, PartialEq, Debug)]
-#[doc(hidden)]
 pub enum Issue<'a> {
     Broken(&'a BrokenRule),
     /// Slots were still not served when the cluster had time to recover.
@@ -38,7 +36,7 @@ pub enum Issue<'a> {
     /// The `expect` of a step was missed, or the step did not run. With its number in the file.
     Step(&'a EvaluatedStep, u32),
     /// A limit of `[expect]` was missed, or the values do not decide it.
-    Limit(&'a EvaluatedExpectation<AnyMeasure>),
+    Limit(&'a EvaluatedExpectation),
     Interrupted,
     NotJudged(Shown<'a>),
 }
@@ -77,7 +75,6 @@ impl Issue<'_> {
 
 impl RunSummary {
     /// The issues of this run, the worst first. Limits are for all runs together.
-    #[doc(hidden)]
     #[must_use]
     pub fn issues(&self) -> Vec<Issue<'_>> {
         let mut issues: Vec<Issue<'_>> = self.violations.iter().map(Issue::Broken).collect();
@@ -124,7 +121,6 @@ impl RunSummary {
     }
 
     /// As the file has it. A result that was read from JSON does not know which steps `each` has made.
-    #[doc(hidden)]
     #[must_use]
     pub fn number_of_step(&self, step: u16) -> u32 {
         let facts = self.measures.as_ref().and_then(Measures::facts);
@@ -140,21 +136,19 @@ impl RunSummary {
 
 /// What some runs of a drill have shown.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Assessment<'a> {
     pub(super) runs: Vec<&'a RunSummary>,
     pub(super) issues: Vec<Issue<'a>>,
     pub(super) limits_losses: bool,
     /// How many the drill has.
     pub(super) limits: usize,
-    pub(super) unmet: Vec<EvaluatedExpectation<AnyMeasure>>,
+    pub(super) unmet: Vec<EvaluatedExpectation>,
 }
 
 impl Summary {
-    #[doc(hidden)]
     #[must_use]
     pub fn assessment(&self) -> Assessment<'_> {
-        let mut assessment = Assessment::new(&self.runs, &self.all_expectations());
+        let mut assessment = Assessment::new(&self.runs, &self.expectations);
         assessment
             .issues
             .extend(self.interrupted.then_some(Issue::Interrupted));
@@ -165,7 +159,7 @@ impl Summary {
 impl<'a> Assessment<'a> {
     pub fn new(
         runs: impl IntoIterator<Item = &'a RunSummary>,
-        limits: &[EvaluatedExpectation<AnyMeasure>],
+        limits: &[EvaluatedExpectation],
     ) -> Self {
         let runs: Vec<&RunSummary> = runs.into_iter().collect();
         let unmet = limits
@@ -181,7 +175,7 @@ impl<'a> Assessment<'a> {
             issues,
             limits_losses: limits
                 .iter()
-                .any(|limit| limit.measure == AnyMeasure::LostAckedWrites),
+                .any(|limit| limit.measure == Measure::LostAckedWrites),
             limits: limits.len(),
             unmet: unmet.cloned().collect(),
         }

@@ -47,7 +47,6 @@ pub struct Line {
 
 impl Line {
     /// Whether it says that the user's code has a problem, although the verdict may be PASS.
-    #[doc(hidden)]
     #[must_use]
     pub const fn is_warning(&self) -> bool {
         matches!(
@@ -148,8 +147,7 @@ fn lines_of(summary: &RunSummary) -> Vec<Line> {
         lines.push(Topic::Program.line(summary.client_errors.len() as u64, text));
     }
     lines.extend(
-        run.later()
-            .hidden_miss
+        run.hidden_miss
             .clone()
             .map(|text| Topic::HiddenMiss.line(0, text)),
     );

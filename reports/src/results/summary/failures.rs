@@ -3,14 +3,14 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use redrill_sim::scenario::{AnyMeasure, Expectation, Statistic, StepExpectation};
+use redrill_sim::scenario::{Expectation, Measure, Statistic, StepExpectation};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::{sort_by, sort_by_key};
 
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
 use crate::results::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, range,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, range,
 };
 use crate::results::measures::Value;
 use crate::text::{bound, counted};
@@ -29,8 +29,8 @@ pub struct Failure {
 
 /// The failures of all runs. `results` are those of `limits`.
 pub(super) fn worst_first(
-    limits: &[Expectation<AnyMeasure>],
-    results: &[EvaluatedExpectation<AnyMeasure>],
+    limits: &[Expectation],
+    results: &[EvaluatedExpectation],
     invocation: &Invocation,
     runs: &[RunSummary],
 ) -> Vec<Failure> {
@@ -118,23 +118,22 @@ fn missed_step(step: &EvaluatedStep) -> String {
 /// The runs that miss a limit by themselves, the worst first. The result over all runs comes before
 /// them if it says more than the worst run does, as a quantile or a sum.
 fn missed(
-    limit: &Expectation<AnyMeasure>,
-    overall: &EvaluatedExpectation<AnyMeasure>,
+    limit: &Expectation,
+    overall: &EvaluatedExpectation,
     invocation: &Invocation,
     runs: &[RunSummary],
 ) -> Vec<Failure> {
     if overall.outcome == ExpectationOutcome::Met {
         return Vec::new();
     }
-    let failure =
-        |run: Option<&RunSummary>, result: &EvaluatedExpectation<AnyMeasure>, repeat| Failure {
-            outcome: result.outcome.into(),
-            seed: run.map(|run| run.seed),
-            words: missed_words(limit, result, run.map_or(runs, std::slice::from_ref)),
-            repeat,
-        };
+    let failure = |run: Option<&RunSummary>, result: &EvaluatedExpectation, repeat| Failure {
+        outcome: result.outcome.into(),
+        seed: run.map(|run| run.seed),
+        words: missed_words(limit, result, run.map_or(runs, std::slice::from_ref)),
+        repeat,
+    };
     let alone = runs.iter().filter_map(|run| {
-        let alone = evaluate_all(std::slice::from_ref(limit), &[run.measures.as_ref()?]).pop()?;
+        let alone = evaluate(std::slice::from_ref(limit), &[run.measures.as_ref()?]).pop()?;
         (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run, alone))
     });
     let mut alone: Vec<_> = alone.collect();
@@ -154,14 +153,14 @@ fn missed(
 }
 
 /// How far the measured value is from its bound.
-fn distance(result: &EvaluatedExpectation<AnyMeasure>) -> f64 {
+fn distance(result: &EvaluatedExpectation) -> f64 {
     result
         .measured
         .map_or(0.0, |value| (value - result.bound).abs())
 }
 
 /// The value that a limit is about, in one run.
-pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> Option<f64> {
+pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation) -> Option<f64> {
     let sample = run
         .measures
         .as_ref()?
@@ -171,7 +170,7 @@ pub(super) fn value_in(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure
 }
 
 /// Whether a limit is not met, and one run is on the same side of it as all runs together.
-pub(super) fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasure>) -> bool {
+pub(super) fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation) -> bool {
     // With `<` or `>`, the bound itself is on the wrong side.
     let is_strict = !limit.text.contains('=');
     let side = |value: f64| value.total_cmp(&limit.bound);
@@ -181,10 +180,10 @@ pub(super) fn misses_too(run: &RunSummary, limit: &EvaluatedExpectation<AnyMeasu
 }
 
 /// Why a value of this measure is a lower bound.
-pub(super) fn why_undecided(measure: AnyMeasure) -> &'static str {
-    if measure == AnyMeasure::FailoverTime {
+pub(super) fn why_undecided(measure: Measure) -> &'static str {
+    if measure == Measure::FailoverTime {
         "an outage had no failover during the drill. To accept that, limit write-gap instead"
-    } else if [AnyMeasure::WriteGap, AnyMeasure::ReadGap].contains(&measure) {
+    } else if [Measure::WriteGap, Measure::ReadGap].contains(&measure) {
         "the drill is too short to decide it, or its clients tried too rarely during the outage"
     } else {
         "the drill is too short to decide it"
@@ -193,8 +192,8 @@ pub(super) fn why_undecided(measure: AnyMeasure) -> &'static str {
 
 /// `write-gap 123.80 s, expected < 15 s`.
 fn missed_words(
-    expectation: &Expectation<AnyMeasure>,
-    result: &EvaluatedExpectation<AnyMeasure>,
+    expectation: &Expectation,
+    result: &EvaluatedExpectation,
     runs: &[RunSummary],
 ) -> String {
     let mut name = match result.samples {
@@ -203,7 +202,7 @@ fn missed_words(
     };
     let samples = runs
         .iter()
-        .filter_map(|run| run.measures.as_ref()?.later().limited.get(&result.text));
+        .filter_map(|run| run.measures.as_ref()?.limited.get(&result.text));
     let highest = samples.max_by(|one, other| one.highest().total_cmp(&other.highest()));
     name.extend(highest.map(|sample| sample.subject.suffix()));
     let limit = bound(result.bound, result.unit());
@@ -227,7 +226,7 @@ fn missed_words(
 
 /// Formats the measured value of an expectation: `at least 32.00 s`.
 #[must_use]
-pub fn measured(evaluated: &EvaluatedExpectation<impl Copy + Into<AnyMeasure>>) -> String {
+pub fn measured(evaluated: &EvaluatedExpectation) -> String {
     let Some(value) = evaluated.measured else {
         let is_met = evaluated.outcome == ExpectationOutcome::Met;
         return if is_met { "none" } else { "-" }.to_owned();
@@ -238,7 +237,6 @@ pub fn measured(evaluated: &EvaluatedExpectation<impl Copy + Into<AnyMeasure>>) 
 
 impl Summary {
     /// Records that the other seeds did not run. `repeat` is the command that runs all.
-    #[doc(hidden)]
     pub fn interrupt(&mut self, repeat: String) {
         let outcome = Issue::Interrupted.outcome();
         self.interrupted = true;
@@ -254,7 +252,6 @@ impl Summary {
     }
 
     /// `None` if all seeds have run.
-    #[doc(hidden)]
     #[must_use]
     pub fn interruption(&self) -> Option<String> {
         let seeds = counted(self.seeds.len() as u64, "seed");
@@ -288,7 +285,7 @@ impl Summary {
     pub fn examples(&self) -> Vec<u64> {
         let runs: FxHashMap<u64, &RunSummary> =
             self.runs.iter().map(|run| (run.seed, run)).collect();
-        let limits = self.all_expectations();
+        let limits = &self.expectations;
         let unmet = limits
             .iter()
             .filter(|limit| limit.outcome != ExpectationOutcome::Met);
@@ -307,11 +304,10 @@ impl Summary {
     }
 
     /// The [`Self::examples`] that have an issue which no worse seed has.
-    #[doc(hidden)]
     #[must_use]
     pub fn distinct_failed_seeds(&self) -> Vec<u64> {
         let (mut kinds, mut broken) = (BTreeSet::new(), BTreeSet::new());
-        let limits = self.all_expectations();
+        let limits = &self.expectations;
         let mut seeds = self.examples();
         seeds.retain(|seed| {
             let known = kinds.len() + broken.len();

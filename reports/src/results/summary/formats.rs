@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use redrill_sim::scenario::Measure;
 use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
-use redrill_sim::scenario::{AnyMeasure, Measure};
 use rustc_hash::FxHashMap;
 
 use super::failures::value_in;
@@ -37,7 +37,7 @@ impl Summary {
             name: format!("seed {seed}"),
             outcome: outcome_of(of_seed(Some(*seed))),
         });
-        let limits = self.all_expectations();
+        let limits = &self.expectations;
         let expectations = limits.iter().map(|expectation| Case {
             // A history of results needs the same name in each run, so it has no measured value.
             name: expectation.text.clone(),
@@ -71,7 +71,6 @@ impl Summary {
     }
 
     /// What the runs cannot show about the commands of each program.
-    #[doc(hidden)]
     pub fn unchecked_commands_in_words(&self) -> impl Iterator<Item = String> {
         self.unchecked_commands().map(|skipped| skipped.why)
     }
@@ -90,7 +89,7 @@ impl Summary {
         })
     }
 
-    fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation<AnyMeasure>) -> Outcome {
+    fn outcome_of_expectation(&self, expectation: &EvaluatedExpectation) -> Outcome {
         let issue = Issue::Limit(expectation);
         // A run with the measured value repeats it. A quantile or a sum needs all seeds.
         let mut runs = self.runs.iter();

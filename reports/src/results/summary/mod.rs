@@ -20,24 +20,20 @@ use std::collections::BTreeMap;
 use redrill_node::UnknownServer;
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
-use redrill_sim::scenario::{
-    AnyMeasure, Expectation, Expected, Measure, Scenario, Statistic, Unit,
-};
+use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
 use redrill_sim::trace::{Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
 use tiny_sort::stable::sort_by_key;
 
 use crate::history::History;
 use crate::results::expectations::{
-    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate_all, evaluate_steps,
-    summarize, values,
+    EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, summarize,
+    values,
 };
 use crate::results::measures::{Measures, Value};
-#[doc(hidden)]
 pub use crate::results::words::{Said, rows::Reader};
 pub use crate::statistics::Quantiles;
 pub(crate) use answer::Events;
-#[doc(hidden)]
 pub use answer::{Answer, Asker, Label};
 pub use assessment::{Assessment, Issue};
 pub use explanations::explanations;
@@ -49,18 +45,11 @@ use unexpected::unexpected_outages;
 use weather_run::WeatherRun;
 
 /// Version of the format. A change of meaning requires a new version.
-pub const SCHEMA_VERSION: u32 = 2;
+pub const SCHEMA_VERSION: u32 = 5;
 
-/// The version in which `expectations` may name a measure that is newer than release 0.5.
-pub const SCHEMA_VERSION_OF_LATER_LIMITS: u32 = 3;
-
-/// The version in which they may name `repeated-writes`, a client or a shard.
-pub(crate) const SCHEMA_VERSION_OF_SUBJECTS: u32 = 4;
-
-/// The summary of all runs of a drill. `saved::summary` reads the JSON of any release.
-#[derive(Clone, PartialEq, Debug, Deserialize)]
+/// The summary of all runs of a drill.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Summary {
-    /// [`SCHEMA_VERSION`], or a later one if its limits need that.
     pub schema_version: u32,
     /// Name of the drill.
     pub drill: String,
@@ -69,7 +58,7 @@ pub struct Summary {
     pub world: String,
     pub engine: String,
     /// The servers that the drill is about, if redrill does not know them.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_servers: Vec<UnknownServer>,
     /// The configuration as written in the drill, including overrides.
     pub config: BTreeMap<String, String>,
@@ -82,15 +71,14 @@ pub struct Summary {
     pub explanations: Vec<String>,
     pub seeds: Vec<u64>,
     /// Whether it was stopped before all seeds had run. Then the outcome is inconclusive at best.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
     /// The runs in the order of the seeds.
     pub runs: Vec<RunSummary>,
     /// The distribution of each measure over all runs. The key is the result of [`measure_key`].
     /// Measures without values are omitted.
     pub quantiles: BTreeMap<String, Quantiles>,
-    /// The results of `[expect]`. See also [`Self::all_expectations`].
-    pub expectations: Vec<EvaluatedExpectation>,
+    pub(crate) expectations: Vec<EvaluatedExpectation>,
     /// Everything that went wrong, worst first, with the commands that reproduce it.
     pub failures: Vec<Failure>,
 }
@@ -185,7 +173,6 @@ pub enum DrillOutcome {
 
 impl DrillOutcome {
     /// The result of a comparison. A difference counts even if there is too little to show that the rest agrees.
-    #[doc(hidden)]
     #[must_use]
     pub const fn of_comparison(differs: bool, is_conclusive: bool) -> Self {
         match (differs, is_conclusive) {
@@ -262,7 +249,6 @@ impl RunSummary {
     }
 
     /// Measures a run, and gives the same as [`Self::judged`].
-    #[doc(hidden)]
     #[must_use]
     pub fn measured(
         expected: Option<&Expected>,
@@ -313,7 +299,7 @@ impl RunSummary {
         Self {
             seed: trace.header.seed,
             verdict: findings.verdict().max(of_clients),
-            events: trace.saved_records(),
+            events: trace.records.len(),
             trace_hash: Some(trace_hash),
             simulation: trace.header.simulation,
             violations: broken_rules(&trace.header, findings),
@@ -413,38 +399,27 @@ impl Summary {
             world: world.to_owned(),
             engine: scenario.nodes_in_words(),
             config: scenario.config_text.clone(),
-            ..Self::of_runs(&scenario.all_expectations(), invocation, runs)
+            ..Self::of_runs(&scenario.expectations, invocation, runs)
         }
     }
 
     /// Summarizes a run of which only the event log is left.
     #[must_use]
     pub fn of_trace(trace: &Trace, invocation: &Invocation, run: RunSummary) -> Self {
-        Self::of_header(&trace.header, &trace.all_expectations(), invocation, run)
-    }
-
-    /// Like [`Self::of_trace`], but a header lacks the limits for measures that are newer than release 0.5.
-    #[must_use]
-    pub fn of_log(header: &Header, invocation: &Invocation, run: RunSummary) -> Self {
-        let limits = header.expected.iter().flat_map(|expected| &expected.limits);
-        let limits: Vec<_> = limits.map(Expectation::open).collect();
-        Self::of_header(header, &limits, invocation, run)
-    }
-
-    fn of_header(
-        header: &Header,
-        limits: &[Expectation<AnyMeasure>],
-        invocation: &Invocation,
-        run: RunSummary,
-    ) -> Self {
+        let header = &trace.header;
         Self {
             drill: header.drill.clone(),
             question: header.question.clone(),
             world: header.world.clone(),
             engine: header.nodes_in_words(),
             config: header.config.clone(),
-            ..Self::of_runs(limits, invocation, vec![run])
+            ..Self::of_runs(trace.limits(), invocation, vec![run])
         }
+    }
+
+    /// The results of `[expect]`, in the order of the drill.
+    pub fn all_expectations(&self) -> &[EvaluatedExpectation] {
+        &self.expectations
     }
 
     /// The measures of the runs that were not aborted.
@@ -463,14 +438,13 @@ impl Summary {
     /// A statistic of a measure over the runs that were not aborted; `None` without values. Unlike [`Self::quantiles`], it says
     /// whether this number is a lower bound.
     #[must_use]
-    pub fn statistic(&self, measure: impl Into<AnyMeasure>, statistic: Statistic) -> Option<Value> {
+    pub fn statistic(&self, measure: Measure, statistic: Statistic) -> Option<Value> {
         summarize(measure, statistic, &self.measures())
     }
 
     /// [`Self::statistic`] for a table.
     #[must_use]
-    pub fn cell(&self, measure: impl Into<AnyMeasure>, statistic: Statistic) -> String {
-        let measure = measure.into();
+    pub fn cell(&self, measure: Measure, statistic: Statistic) -> String {
         let value = self.statistic(measure, statistic);
         value.map_or_else(|| "-".to_owned(), |it| it.cell(measure.unit()))
     }
@@ -483,13 +457,9 @@ impl Summary {
     }
 
     /// The summary without the description of the drill.
-    fn of_runs(
-        limits: &[Expectation<AnyMeasure>],
-        invocation: &Invocation,
-        runs: Vec<RunSummary>,
-    ) -> Self {
+    fn of_runs(limits: &[Expectation], invocation: &Invocation, runs: Vec<RunSummary>) -> Self {
         let seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
-        let expectations = with_aborted(&runs, |all| evaluate_all(limits, all));
+        let expectations = with_aborted(&runs, |all| evaluate(limits, all));
         let quantiles = quantiles(&measures_of(&runs));
         let verdict = runs
             .iter()
@@ -498,7 +468,7 @@ impl Summary {
             .unwrap_or(Verdict::Unknown);
         let failures = failures::worst_first(limits, &expectations, invocation, &runs);
         let outcome = Assessment::new(&runs, &expectations).outcome();
-        let mut summary = Self {
+        Self {
             schema_version: SCHEMA_VERSION,
             drill: String::new(),
             question: None,
@@ -513,11 +483,9 @@ impl Summary {
             interrupted: false,
             runs,
             quantiles,
-            expectations: Vec::new(),
+            expectations,
             failures,
-        };
-        summary.set_expectations(expectations);
-        summary
+        }
     }
 }
 
@@ -554,7 +522,7 @@ pub(crate) fn unknown_servers<'a>(
 }
 
 fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {
-    AnyMeasure::ALL
+    Measure::ALL
         .iter()
         .filter_map(|&measure| {
             let values = values(measure, runs);
@@ -571,8 +539,7 @@ fn quantiles(runs: &[&Measures]) -> BTreeMap<String, Quantiles> {
 
 /// The JSON key of a measure: its name, with the suffix `_ms` if it is a time.
 #[must_use]
-pub fn measure_key(measure: impl Into<AnyMeasure>) -> String {
-    let measure = measure.into();
+pub fn measure_key(measure: Measure) -> String {
     let name = measure.name().replace('-', "_");
     match measure.unit() {
         Unit::Time => name + "_ms",

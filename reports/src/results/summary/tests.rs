@@ -15,6 +15,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         let (measure, statistic, comparison, bound, text) = *it;
         Expectation {
             measure,
+            subject: Default::default(),
             statistic,
             comparison,
             bound,
@@ -69,6 +70,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
             optional: false,
             while_forming: false,
             line: 12,
+            number: None,
         }],
         expectations: (20..).zip(expectations).map(expectation).collect(),
         duration_us: 0,

@@ -1,7 +1,7 @@
 //! The outages that no failover ended, and that fail a drill unless their step expects them.
 
 use redrill_sim::checkers::ClusterModel;
-use redrill_sim::log::hidden_event::StepNumbers;
+use redrill_sim::log::trace::StepNumbers;
 use redrill_sim::scenario::ExpectedStep;
 
 use super::RunSummary;
@@ -17,7 +17,7 @@ pub(super) fn unexpected_outages(
 ) -> Vec<Unexpected> {
     // No expectation lets such a run pass.
     let stays_down = measures.aftermath.as_ref().is_some_and(|left| left.is_down);
-    let numbers = StepNumbers::in_log(&history.trace.records);
+    let numbers = &history.trace.header.step_numbers;
     let unexpected = history.notable_outages().filter_map(|outage| {
         let cause = history.unanswered_cause(outage)?;
         let fault = if outage.failovers.is_empty() {
@@ -44,7 +44,7 @@ pub(super) fn unexpected_outages(
             accepted_by: if stays_down {
                 None
             } else {
-                step.map(|step| (numbers.of(step), accepted(history, outage, step, &numbers)))
+                step.map(|step| (numbers.of(step), accepted(history, outage, step, numbers)))
             },
         })
     });
@@ -69,7 +69,6 @@ fn accepted(history: &History<'_>, outage: &Outage, step: u16, numbers: &StepNum
 
 impl RunSummary {
     /// The calls of a script take no key `expect`. `has_returned`: the outage was not over when the script ended.
-    #[doc(hidden)]
     pub fn advise_script(&mut self, has_returned: bool) {
         if self.is_down() {
             return;

@@ -27,7 +27,6 @@ use crate::text::{short_time, span};
 
 /// A sentence, or a few that belong together.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub struct Said {
     pub text: String,
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use redrill_sim::checkers::slot_map::describe_slots;
-use redrill_sim::log::hidden_event::StepNumbers;
+use redrill_sim::log::trace::StepNumbers;
 use redrill_sim::trace::{ClientNumber, NodeNumber, Trace};
 use redrill_sim::words;
 
@@ -58,7 +58,7 @@ impl Names {
     pub(crate) fn of(trace: &Trace) -> Self {
         let header = &trace.header;
         Self {
-            steps: StepNumbers::in_log(&trace.records),
+            steps: trace.header.step_numbers.clone(),
             nodes: header.nodes.iter().map(|node| node.name.clone()).collect(),
             clients: header
                 .clients

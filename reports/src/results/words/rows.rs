@@ -1,7 +1,7 @@
 //! The labelled lines below a story: what clients got, known bugs, and what to do.
 
 use redrill_node::{Bug, Engine};
-use redrill_sim::log::refusals::ErrorCode;
+use redrill_sim::log::trace::ErrorCode;
 
 use super::{Names, Said, list, time};
 use crate::history::ClientError;
@@ -10,7 +10,6 @@ use crate::text::{counted, grouped};
 
 /// Who reads a result. That decides how they ask for more.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[doc(hidden)]
 pub enum Reader {
     /// They have just typed `redrill run`.
     OfCommand,

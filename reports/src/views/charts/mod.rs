@@ -86,7 +86,6 @@ impl Chart {
 
 /// A result that has one chart.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub enum Charted<'a> {
     Search(&'a Breaks),
     Tuning(&'a Tuning),

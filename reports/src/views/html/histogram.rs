@@ -1,7 +1,7 @@
 //! The distribution of a measure over many runs, as bars that adapt to the width of the page.
 
 use maud::{Html, html};
-use redrill_sim::scenario::{AnyMeasure, Statistic, Unit};
+use redrill_sim::scenario::{Measure, Statistic, Unit};
 
 use super::sections::outcome_words;
 use crate::drawing::scale::Scale;
@@ -32,9 +32,9 @@ struct Bar {
 
 /// Draws the values of a measure with the bounds of its expectations, which must have one subject. `None` without values.
 pub(super) fn histogram(
-    measure: AnyMeasure,
+    measure: Measure,
     runs: &[&Measures],
-    expectations: &[EvaluatedExpectation<AnyMeasure>],
+    expectations: &[EvaluatedExpectation],
 ) -> Option<Html> {
     let expected = || expectations.iter().filter(|it| it.measure == measure);
     let limit = expected().next().map_or("", |limit| &limit.text);
@@ -100,7 +100,7 @@ fn bars(scale: &Scale, values: &[Value]) -> Vec<Option<Bar>> {
 }
 
 /// One bar. The part above the line stands for outages that had not ended when the drill did.
-fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Html {
+fn column(place: usize, bar: Bar, tallest: f64, measure: Measure) -> Html {
     let share = |count: u32| f64::from(count) / tallest * 100.0;
     let height = share(bar.count).max(MIN_HEIGHT);
     let open = height * f64::from(bar.at_least) / f64::from(bar.count);
@@ -126,7 +126,7 @@ fn column(place: usize, bar: Bar, tallest: f64, measure: AnyMeasure) -> Html {
 
 /// The values below the bars. Each label is moved to the left by its position, so that none leaves
 /// the page.
-fn axis(scale: &Scale, measure: AnyMeasure) -> Html {
+fn axis(scale: &Scale, measure: Measure) -> Html {
     let mut labels: Vec<(f64, String)> = Vec::new();
     let is_count = measure.unit() == Unit::Number;
     let ticks = scale.ticks(5.0).into_iter();

@@ -29,41 +29,32 @@ mod sweep;
 use maud::{DOCTYPE, Html, html};
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::Findings;
-use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::trace::Trace;
 
 use crate::drawing::model::Model;
-use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, all_of_run};
+use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep};
 use crate::results::measures::Measures;
 use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
-#[doc(hidden)]
 pub use brief::brief_report;
 use data::Data;
-#[doc(hidden)]
 pub use debrief::{Attempt, Debrief};
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
     Statement, Timeline, incident_page,
 };
-#[doc(hidden)]
 pub use observed::Observed;
-#[doc(hidden)]
 pub use other_seeds::other_seeds;
 pub use rehearsal::rehearsal_report;
-#[doc(hidden)]
 pub use remedies::remedies;
-#[doc(hidden)]
 pub use run_view::LiveRun;
 pub use runs::{RunsReport, runs_report, seed_folder};
-#[doc(hidden)]
 pub use script::script_with;
 pub use sweep::sweep_report;
 
 const STYLE: &str = include_str!("report.css");
 
 /// The style sheet of the pages that show one run.
-#[doc(hidden)]
 pub const RUN_STYLES: [&str; 3] = [STYLE, stage::STYLE, include_str!("run.css")];
 
 /// The content of a run's report.
@@ -82,12 +73,6 @@ pub struct RunReport<'a> {
     pub explanations: &'a [String],
     /// The command that reproduces the run.
     pub command: &'a str,
-}
-
-impl RunReport<'_> {
-    fn all_expectations(&self) -> Vec<EvaluatedExpectation<AnyMeasure>> {
-        all_of_run(self.expectations, self.trace, self.measures)
-    }
 }
 
 /// The `<head>` of a page. `policy` is its Content-Security-Policy; `styles` is added to the common
@@ -121,7 +106,6 @@ pub fn report(run: &RunReport<'_>) -> String {
 
 /// The event log does not say whether a script has failed. `client_errors` replaces those that it has. With `opens_ms`, the
 /// page opens at this time of the drill.
-#[doc(hidden)]
 #[must_use]
 pub fn report_with(
     run: &RunReport<'_>,
@@ -141,7 +125,7 @@ pub fn report_with(
     if let Some(errors) = client_errors {
         summary.client_errors = errors.to_vec();
     }
-    let assessment = Assessment::new([&summary], &run.all_expectations());
+    let assessment = Assessment::new([&summary], run.expectations);
     let answer = assessment.answer(Asker::default());
     let mut data = Data::of(&model, run, &answer, None);
     data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);

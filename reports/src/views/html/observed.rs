@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use litemap::LiteMap;
 use maud::{Html, html};
 use redrill_node::LogLevel;
-use redrill_sim::log::refusals::Refusals;
 use redrill_sim::trace::{Event, NodeNumber, Outcome};
 use serde_json::{Value, json};
 use tiny_sort::stable::sort_by_key;
@@ -47,12 +46,11 @@ impl Observed {
         let began_us = model.began_us();
         let second = |at_us: u64| (at_us.saturating_sub(began_us) / SECOND_US) as usize;
         let mut seconds = vec![Second::default(); second(model.run.to_us) + 1];
-        let mut refusals = Refusals::of(run.trace);
         for (_, record) in run.trace.ordered_records() {
             if let Event::Operation(operation) = &record.event {
                 let counts = &mut seconds[second(record.at_us)];
                 counts.ok += u64::from(operation.outcome == Outcome::Ok);
-                if let Some(error) = ClientError::of(operation.outcome, refusals.take(operation)) {
+                if let Some(error) = ClientError::of(operation.outcome, operation.refusal) {
                     *counts
                         .failed
                         .entry((error_name(error), operation.node))

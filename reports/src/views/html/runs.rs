@@ -4,7 +4,7 @@
 use maud::{Html, html};
 use redrill_sim::checkers::Verdict;
 use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
-use redrill_sim::scenario::{AnyMeasure, Unit};
+use redrill_sim::scenario::{Measure, Unit};
 
 use super::data::Data;
 use super::histogram::histogram;
@@ -24,7 +24,7 @@ const FIRST_FAILED: usize = 10;
 const MAX_FAILED: usize = 200;
 
 /// The measures that are shown if the drill expects none.
-const USUAL: [AnyMeasure; 2] = [AnyMeasure::FailoverTime, AnyMeasure::WriteGap];
+const USUAL: [Measure; 2] = [Measure::FailoverTime, Measure::WriteGap];
 
 /// The content of a report on many seeds.
 #[derive(Clone, Copy, Debug)]
@@ -85,7 +85,7 @@ fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Html) {
         .runs
         .iter()
         .filter(|own| own.seed == run.trace.header.seed);
-    let assessment = Assessment::new(own, &run.all_expectations());
+    let assessment = Assessment::new(own, run.expectations);
     let answer = assessment.answer(Asker::default());
     // The headline is about all seeds.
     let why = html! {
@@ -204,13 +204,13 @@ fn failures_table(failed: &[(Option<u64>, Vec<&Failure>)], drawn: &[u64]) -> Htm
 
 /// The distribution of every measure in `[expect]`.
 fn distributions(summary: &Summary) -> Html {
-    let mut shown: Vec<AnyMeasure> = Vec::new();
+    let mut shown: Vec<Measure> = Vec::new();
     let runs = summary.measures();
-    let (with_subject, limits): (Vec<_>, Vec<_>) =
-        summary.all_expectations().into_iter().partition(|limit| {
-            runs.iter()
-                .any(|run| run.later().limited.contains_key(&limit.text))
-        });
+    let (with_subject, limits): (Vec<_>, Vec<_>) = summary
+        .all_expectations()
+        .iter()
+        .cloned()
+        .partition(|limit| runs.iter().any(|run| run.limited.contains_key(&limit.text)));
     for expectation in &limits {
         if !shown.contains(&expectation.measure) {
             shown.push(expectation.measure);
@@ -257,7 +257,7 @@ fn all_measures(summary: &Summary) -> Html {
         section aria-labelledby="measures" {
             h2 #measures { "All measures" }
             (table(&titles, &html! {
-                @for &measure in AnyMeasure::ALL {
+                @for &measure in Measure::ALL {
                     @if let Some(it) = summary.quantiles.get(&measure_key(measure)) {
                         tr {
                             th scope="row" { (measure.name()) }

@@ -3,8 +3,7 @@
 use maud::{Html, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult};
-use redrill_sim::log::hidden_event::StepNumbers;
-use redrill_sim::scenario::{AnyMeasure, Measure, Per, StepExpectation, Unit};
+use redrill_sim::scenario::{Measure, Per, StepExpectation, Unit};
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
 
@@ -54,10 +53,10 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessme
             @if model.failovers.is_empty() {
                 (card("failovers", "none", "no replica was promoted"))
             }
-            @if !run.all_expectations().is_empty() || !run.steps.is_empty() {
+            @if !run.expectations.is_empty() || !run.steps.is_empty() {
                 (expectations_card(run))
             }
-            @for (measure, value) in run.measures.all_headlines() {
+            @for (measure, value) in run.measures.headlines() {
                 (card(&measure.name().replace('-', " "), &cell(measure, value), measure.meaning()))
             }
             (card(
@@ -212,7 +211,7 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Html {
         RuleResult::Held => ("valid", "✓"),
         RuleResult::PartlyChecked | RuleResult::NotChecked | RuleResult::NotTested => ("", "–"),
     };
-    let not_checked = run.findings.all_not_checked().filter(|it| it.code == code);
+    let not_checked = run.findings.not_checked.iter().filter(|it| it.code == code);
     let found: Vec<(u64, &str)> = broken.into_iter().chain(open).collect();
     html! {
         tr {
@@ -238,7 +237,7 @@ fn rule(model: &Model, run: &RunReport<'_>, code: Invariant) -> Html {
 }
 
 fn expectations_card(run: &RunReport<'_>) -> Html {
-    let limits = run.all_expectations();
+    let limits = run.expectations;
     let outcomes = || {
         let whole = limits.iter().map(|expectation| expectation.outcome);
         whole.chain(run.steps.iter().map(|step| step.outcome))
@@ -270,7 +269,7 @@ pub(super) const fn outcome_words(
 
 /// The expected and the measured values.
 pub(super) fn expectations(run: &RunReport<'_>) -> Html {
-    if run.all_expectations().is_empty() && run.steps.is_empty() {
+    if run.expectations.is_empty() && run.steps.is_empty() {
         return html! {};
     }
     let state = |outcome| {
@@ -281,7 +280,7 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Html {
         section aria-labelledby="expectations" {
             h2 #expectations { "Expectations" }
             (table(&[Words("Expectation"), Number("Measured"), Number("Values"), Words("Result")], &html! {
-                @for expectation in &run.all_expectations() {
+                @for expectation in run.expectations {
                     tr {
                         td { code { (expectation.text) } }
                         td.number { (measured(expectation)) }
@@ -291,7 +290,7 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Html {
                 }
                 @for step in run.steps {
                     tr {
-                        td { "step " (StepNumbers::in_log(&run.trace.records).of(step.step)) ": " (step_words(step.expected)) }
+                        td { "step " (run.trace.header.step_numbers.of(step.step)) ": " (step.expected.words()) }
                         td.number {
                             @match step.failovers {
                                 Some(count) => { (count) }
@@ -307,15 +306,8 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Html {
     }
 }
 
-const fn step_words(expected: StepExpectation) -> &'static str {
-    match expected {
-        StepExpectation::Failover => "a failover",
-        StepExpectation::NoFailover => "no failover",
-    }
-}
-
 /// A value with the precision of the timeline.
-fn cell(measure: AnyMeasure, value: Value) -> String {
+fn cell(measure: Measure, value: Value) -> String {
     match measure.unit() {
         Unit::Time => value.marked("≥ ", length_ms(value.value)),
         Unit::Number | Unit::Share | Unit::ByteRate => value.cell(measure.unit()),
@@ -331,7 +323,7 @@ fn lost(run: &RunReport<'_>) -> Value {
 pub(super) fn measures(model: &Model, run: &RunReport<'_>) -> Html {
     let measures = run.measures;
     let operations = &measures.operations;
-    let per_run = AnyMeasure::ALL
+    let per_run = Measure::ALL
         .iter()
         .copied()
         .filter(|it| it.per() == Per::Run);

@@ -37,7 +37,7 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
                 }
             }
             (lead::rows(answer))
-            @for (index, story) in run.measures.stories().iter().enumerate().take(MOST_HIDDEN) {
+            @for (index, story) in run.measures.stories.iter().enumerate().take(MOST_HIDDEN) {
                 details.story name="story" data-story=(key(story)) hidden[answer.stories.contains(&index) || !listed.contains(&key(story))] {
                     summary { (story.title) "." }
                     ol { @for each in &story.events { (event(each.at_ms, each.at_ms, &each.text)) } }

@@ -18,6 +18,7 @@ fn repeated_by(trace: &Trace, command: &str) -> String {
     let measures = Measures::of(trace, &findings);
     let expectations = [Expectation {
         measure: Measure::FailoverTime,
+        subject: Default::default(),
         statistic: Statistic::Max,
         comparison: Comparison::Less,
         bound: 3000.0,

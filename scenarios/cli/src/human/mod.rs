@@ -18,7 +18,7 @@ use redrill::reports::table::{Side, Table};
 use redrill::reports::text::{TERMINAL_WIDTH, grouped, labelled, time, world, wrapped};
 use redrill::sim::checkers::{LossCause, Verdict};
 use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
-use redrill::sim::scenario::{AnyMeasure, Measure, Statistic, Unit};
+use redrill::sim::scenario::{Measure, Statistic, Unit};
 use redrill::sim::trace::Evidence;
 
 use crate::files::REPAIR_SCRIPT;
@@ -212,7 +212,7 @@ impl Page {
         for program in &measures.programs {
             self.line(&wrapped(&format!("  {}", program.words()), TERMINAL_WIDTH));
         }
-        for (measure, value) in measures.all_headlines() {
+        for (measure, value) in measures.headlines() {
             let value = match value.at_least || value.value > 0.0 {
                 true => value.words(measure.unit()),
                 false => "none".to_owned(),
@@ -267,7 +267,7 @@ impl Page {
     }
 
     fn many_runs(&mut self, summary: &Summary) {
-        self.measurements(summary, AnyMeasure::ALL, &ALL_STATISTICS);
+        self.measurements(summary, Measure::ALL, &ALL_STATISTICS);
         self.title("Lost writes");
         self.losses(summary);
     }
@@ -288,12 +288,7 @@ impl Page {
         }
     }
 
-    fn measurements(
-        &mut self,
-        summary: &Summary,
-        measures: &[AnyMeasure],
-        statistics: &[Statistic],
-    ) {
+    fn measurements(&mut self, summary: &Summary, measures: &[Measure], statistics: &[Statistic]) {
         self.title("Measurements over all seeds");
         let names: Vec<_> = statistics.iter().map(ToString::to_string).collect();
         let mut columns = vec![("", Side::Left), ("values", Side::Right)];
@@ -323,8 +318,8 @@ impl Page {
         for line in lines {
             self.line(&wrapped(&format!("  {line}"), TERMINAL_WIDTH));
         }
-        let not_checked = summary.runs.iter().flat_map(RunSummary::all_not_checked);
-        let lacks: BTreeSet<Evidence> = not_checked.flat_map(|it| it.lacks).collect();
+        let not_checked = summary.runs.iter().flat_map(|run| &run.not_checked);
+        let lacks: BTreeSet<Evidence> = not_checked.flat_map(|part| part.lacks.clone()).collect();
         if !lacks.is_empty() {
             let why = Evidence::not_shown(&Vec::from_iter(lacks));
             self.line(&wrapped(&format!("  {why}"), TERMINAL_WIDTH));
@@ -342,7 +337,7 @@ impl Page {
             ("", Side::Left),
             ("measured", Side::Right),
         ]);
-        for expectation in &expectations {
+        for expectation in expectations {
             let (word, color) = match expectation.outcome {
                 ExpectationOutcome::Met => ("met", GREEN),
                 ExpectationOutcome::NotEnoughData => ("no data", YELLOW),

@@ -48,7 +48,7 @@ pub(crate) struct HuntArguments {
     #[arg(long, value_name = "TIME", default_value = "10m")]
     follow_up: Time,
     /// The first seed of a search with --for.
-    #[arg(long = "seed", alias = "from", value_name = "N", default_value_t = 0)]
+    #[arg(long = "seed", value_name = "N", default_value_t = 0)]
     from: u64,
     /// Server versions for the random clusters, separated by commas; all by default.
     #[arg(long, value_delimiter = ',', value_name = "ENGINE,...", value_parser = crate::engines::ByName, conflicts_with_all = ["source", "cluster", "server"])]
@@ -286,7 +286,7 @@ fn save_early(report: &HuntReport, folder: &Path) {
 /// `has_news` says whether an alarm is neither known nor tolerated.
 pub(super) fn outcome(report: &HuntReport, has_news: bool) -> DrillOutcome {
     let has_failed = has_news || !report.still_broken.is_empty();
-    if has_failed && report.is_of_programs() {
+    if has_failed && report.is_of_programs {
         DrillOutcome::ExpectationMissed
     } else if has_failed {
         DrillOutcome::InvariantBroken

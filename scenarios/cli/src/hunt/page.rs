@@ -217,7 +217,7 @@ fn with_rest(page: String, report: &HuntReport, rest: &str, details: bool) -> St
 
 fn unseen(report: &HuntReport, details: bool) -> String {
     const MOST_NAMED: usize = 4;
-    if report.is_of_programs() {
+    if report.is_of_programs {
         return report
             .faults
             .as_ref()

@@ -100,6 +100,7 @@ impl Cluster<'_, '_> {
             optional: true,
             while_forming: false,
             line: 0,
+            number: None,
         });
         while self.controls.progress(step) != Progress::Over && self.controls.is_in_drill() {
             self.controls.tick();

@@ -3,7 +3,7 @@
 
 use crate::support::root;
 use crate::support::{one_line, redrill};
-use redrill::sim::checkers::{AnyCheck, Invariant, LossCause};
+use redrill::sim::checkers::{Check, Invariant, LossCause};
 
 fn page() -> String {
     std::fs::read_to_string(root().join("docs/reference/invariants.md")).unwrap()
@@ -75,7 +75,7 @@ fn a_section_fits_a_terminal_and_has_no_markup() {
 #[test]
 fn each_check_judges_a_promise() {
     let page = std::fs::read_to_string(root().join("docs/reference/promises.md")).unwrap();
-    for check in AnyCheck::ALL {
+    for check in Check::ALL {
         let (name, code) = (serde_json::json!(check), check.invariant().label());
         let mut rows = page
             .lines()

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use redrill::reports::{summary, sweep};
-use redrill::sim::scenario::AnyMeasure;
+use redrill::sim::scenario::Measure;
 use redrill::sim::trace;
 use redrill_node::{Engine, Quirk};
 
@@ -164,10 +164,7 @@ fn the_page_about_compatibility_has_the_versions_of_all_files() {
 
 #[test]
 fn the_reference_describes_every_measure() {
-    let measures: Vec<_> = AnyMeasure::ALL
-        .iter()
-        .map(|measure| measure.name())
-        .collect();
+    let measures: Vec<_> = Measure::ALL.iter().map(|measure| measure.name()).collect();
     assert_eq!(first_cells("docs/reference/drills.md", "measure"), measures);
 }
 

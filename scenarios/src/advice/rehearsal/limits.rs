@@ -2,7 +2,7 @@
 
 use redrill_reports::rehearsal::limits::{Limit, Limited};
 use redrill_reports::sweep::GoalStatistic;
-use redrill_sim::scenario::{AnyMeasure, Comparison};
+use redrill_sim::scenario::{Comparison, Measure};
 
 use crate::drill::expectations::measure_of;
 use crate::drill::objectives::{name_in, upper_limit};
@@ -32,10 +32,10 @@ fn limit(text: &str) -> Option<Limit> {
     let is_inclusive = goal.comparison != Comparison::Less;
     let (of, bound_ms, is_inclusive) = match (measure, goal.bound, is_inclusive) {
         (_, 0.0, false) => return None,
-        (AnyMeasure::CoverageGap, ms, _) if name == "loss" => (Limited::Loss, ms, is_inclusive),
-        (AnyMeasure::CoverageGap, ms, _) => (Limited::Outage, ms, is_inclusive),
+        (Measure::CoverageGap, ms, _) if name == "loss" => (Limited::Loss, ms, is_inclusive),
+        (Measure::CoverageGap, ms, _) => (Limited::Outage, ms, is_inclusive),
         // A rehearsal has its own clients, so no other number of writes says anything about yours.
-        (AnyMeasure::LostAckedWrites, 0.0, true) | (AnyMeasure::LostAckedWrites, 1.0, false) => {
+        (Measure::LostAckedWrites, 0.0, true) | (Measure::LostAckedWrites, 1.0, false) => {
             (Limited::Loss, 0.0, true)
         }
         _ => return None,

@@ -6,7 +6,7 @@ use litemap::LiteMap;
 use redrill_node::Address;
 use redrill_reports::escape::markdown;
 use redrill_sim::network::Port;
-use redrill_sim::scenario::{AnyAction, CrashKind, NodeChange, Scenario, Step};
+use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Step, StepAction};
 use redrill_sim::trace::FaultTargets;
 
 use super::{pods, signals};
@@ -47,8 +47,8 @@ pub(super) fn action(
     };
     let all = Vec::from_iter(nodes.all());
     let once = |begin| Action { begin, end: None };
-    match &step.action.open() {
-        AnyAction::Crash {
+    match &step.action {
+        StepAction::Crash {
             how: how @ (CrashKind::Kill | CrashKind::Shutdown),
             change,
             ..
@@ -62,12 +62,12 @@ pub(super) fn action(
             end: (step.length_us().is_some() || change.is_gone)
                 .then(|| pods::restart(&names, *change)),
         },
-        AnyAction::Restart { change, .. } if nodes.are_pods() => once(format!(
+        StepAction::Restart { change, .. } if nodes.are_pods() => once(format!(
             "{}\n{}",
             nodes.signal("TERM"),
             pods::restart(&names, *change)
         )),
-        AnyAction::Crash { how, change, .. } => Action {
+        StepAction::Crash { how, change, .. } => Action {
             begin: match how {
                 CrashKind::Kill => nodes.signal("KILL"),
                 CrashKind::Shutdown => nodes.signal("TERM"),
@@ -77,39 +77,39 @@ pub(super) fn action(
             },
             end: (!change.is_gone).then(|| start(&names, *change)),
         },
-        AnyAction::Restart { change, .. } => Action {
+        StepAction::Restart { change, .. } => Action {
             begin: format!("{}\n{}", nodes.signal("TERM"), start(&names, *change)),
             end: None,
         },
-        AnyAction::Stall { .. } => Action {
+        StepAction::Stall { .. } => Action {
             begin: nodes.signal("STOP"),
             end: Some(nodes.signal("CONT")),
         },
-        AnyAction::Partition { port, .. }
-        | AnyAction::Isolate { port, .. }
-        | AnyAction::Block { port, .. } => Action {
+        StepAction::Partition { port, .. }
+        | StepAction::Isolate { port, .. }
+        | StepAction::Block { port, .. } => Action {
             begin: nodes.firewall("-I", *port),
             end: Some(nodes.firewall("-D", *port)),
         },
-        AnyAction::Run { command, .. } => Action {
+        StepAction::Run { command, .. } => Action {
             begin: nodes.run(command),
             end: None,
         },
-        AnyAction::Session { commands, .. } => once(format!(
+        StepAction::Session { commands, .. } => once(format!(
             "Type these commands into one `redis-cli` for each of {names}, and leave it open:\n\n{}",
             code(std::slice::from_ref(commands))
         )),
-        AnyAction::Poll { command, until, .. } => Action {
+        StepAction::Poll { command, until, .. } => Action {
             begin: code(&Vec::from_iter(nodes.all().flat_map(|it| {
                 shell.poll(it, command, until, drill_limit_s(scenario))
             }))),
             end: None,
         },
-        AnyAction::Wait {} | AnyAction::Preload { .. } => Action {
+        StepAction::Wait {} | StepAction::Preload { .. } => Action {
             begin: "Wait until `CLUSTER NODES` no longer changes.\n".to_owned(),
             end: None,
         },
-        AnyAction::EditConfig {
+        StepAction::EditConfig {
             directive, value, ..
         } => Action {
             begin: format!(
@@ -121,62 +121,62 @@ pub(super) fn action(
             ),
             end: None,
         },
-        AnyAction::Degrade { loss, delay_us, .. } => hint(
+        StepAction::Degrade { loss, delay_us, .. } => hint(
             &format!(
                 "`tc qdisc add dev DEVICE root netem loss {}% delay {delay_us}us`, with a filter for these links.",
                 loss * 100.0
             ),
             "`tc qdisc del dev DEVICE root`.",
         ),
-        AnyAction::Mtu { bytes, .. } => hint(
+        StepAction::Mtu { bytes, .. } => hint(
             &format!(
                 "drop long packets of these links, with `iptables -I INPUT -s ADDRESS -m length ! --length 0:{bytes} -j DROP`."
             ),
             "remove the rules, with `-D` in place of `-I`.",
         ),
-        AnyAction::Overload { .. } => hint(
+        StepAction::Overload { .. } => hint(
             "limit the processor time of the server, for example with its cgroup's `cpu.max`.",
             "remove the limit.",
         ),
-        AnyAction::Clock { jump_ms, .. } => hint(
+        StepAction::Clock { jump_ms, .. } => hint(
             &format!("stop the time service, and move the clock by {jump_ms} ms."),
             "",
         ),
-        AnyAction::SlowDisk { .. } => hint(
+        StepAction::SlowDisk { .. } => hint(
             "delay the device of the data folder, for example with `dm-delay`.",
             "remove the delay.",
         ),
-        AnyAction::FullDisk { .. } => hint(
+        StepAction::FullDisk { .. } => hint(
             "fill the disk of the data folder, with `fallocate`.",
             "remove that file.",
         ),
-        AnyAction::HangDisk { .. } => hint(
+        StepAction::HangDisk { .. } => hint(
             "`fsfreeze --freeze` the data folder.",
             "`fsfreeze --unfreeze` it.",
         ),
-        AnyAction::Resync { .. } => hint(
+        StepAction::Resync { .. } => hint(
             "`DEBUG CHANGE-REPL-ID` on the master, then `CLIENT KILL TYPE master` on the replica.",
             "",
         ),
-        AnyAction::MoveSlots { .. } => {
+        StepAction::MoveSlots { .. } => {
             hint("move the slots with `redis-cli --cluster reshard`.", "")
         }
-        AnyAction::DeletePod {
+        StepAction::DeletePod {
             is_forced,
             revision,
             ..
         } => once(pods::delete(shell, &all, *is_forced, revision.as_deref())),
-        AnyAction::Drain { target } => {
+        StepAction::Drain { target } => {
             once(pods::drain(scenario, shell, (target, &all), step.lasts_us))
         }
-        AnyAction::RollingUpdate { revision, .. } => once(pods::update(
+        StepAction::RollingUpdate { revision, .. } => once(pods::update(
             shell,
             &all,
             revision.as_deref(),
             drill_limit_s(scenario),
         )),
-        AnyAction::ScaleDown { set, replicas } => once(pods::scale_down(scenario, set, *replicas)),
-        AnyAction::Load { factor } => Action {
+        StepAction::ScaleDown { set, replicas } => once(pods::scale_down(scenario, set, *replicas)),
+        StepAction::Load { factor } => Action {
             begin: format!("Multiply the load of your clients by {factor}.\n"),
             end: Some("Return to the usual load.\n".to_owned()),
         },

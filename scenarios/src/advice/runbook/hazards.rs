@@ -41,6 +41,7 @@ pub(super) fn with_old_data(drill: &Scenario) -> Scenario {
             optional: true,
             while_forming: false,
             line: 0,
+            number: None,
         };
         // Steps for the states of nodes come last, and must follow it.
         let is_last = |it: &usize| {

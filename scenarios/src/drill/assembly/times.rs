@@ -1,7 +1,7 @@
 //! Makes the times and limits of a drill fit the node-timeout of another cluster.
 
 use redrill_node::Config;
-use redrill_sim::scenario::{AnyMeasure, Unit};
+use redrill_sim::scenario::{Measure, Unit};
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
 use crate::drill::expectations::measure_of;
@@ -96,7 +96,7 @@ pub(super) fn drop_limits_of_own_cluster(
             let (comparison, bound) = split(text);
             let is_wanted = !is_of_library
                 && comparison.contains('<')
-                && measure_of(name) != Some(AnyMeasure::Failovers);
+                && measure_of(name) != Some(Measure::Failovers);
             let stays = !comparison.contains('>') && (!is_count || bound == "0" || is_wanted);
             dropped.extend((!stays).then(|| format!("{name} {text}")));
             stays

@@ -48,14 +48,9 @@ pub(crate) fn describe(scenario: &Scenario) -> String {
     for (index, step) in scenario.steps.iter().enumerate() {
         let _ = writeln!(
             text,
-            "  {}. {}{}",
+            "  {}. {}",
             index + 1,
-            step_text(step, &scenario.cluster.zones),
-            if scenario.accepts_any_outcome(index) {
-                " Accepts a failover or none."
-            } else {
-                ""
-            }
+            step_text(step, &scenario.cluster.zones)
         );
     }
     let _ = writeln!(
@@ -257,6 +252,7 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
     match step.expectation {
         Some(StepExpectation::Failover) => text.push_str(" Expects a failover."),
         Some(StepExpectation::NoFailover) => text.push_str(" Expects no failover."),
+        Some(StepExpectation::Any) => text.push_str(" Accepts a failover or none."),
         None => {}
     }
     text
@@ -264,8 +260,8 @@ pub(crate) fn step_text(step: &Step, zones: &[String]) -> String {
 
 fn expected(scenario: &Scenario) -> String {
     let mut text = String::new();
-    let limits = scenario.all_expectations();
-    for expectation in &limits {
+    let limits = &scenario.expectations;
+    for expectation in limits {
         let _ = writeln!(text, "  {}", expectation.text);
     }
     if limits.is_empty() {

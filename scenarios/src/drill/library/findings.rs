@@ -1,6 +1,6 @@
 //! The drills of the findings about servers.
 
-use redrill_sim::checkers::AnyCheck;
+use redrill_sim::checkers::Check;
 
 use super::LibraryDrill;
 
@@ -9,7 +9,7 @@ use super::LibraryDrill;
 pub struct Finding {
     pub drill: LibraryDrill,
     /// A run shows the bug if it breaks one of these checks. Without any, it does if it misses its `[expect]`.
-    pub breaks: &'static [AnyCheck],
+    pub breaks: &'static [Check],
 }
 
 macro_rules! findings {
@@ -19,7 +19,7 @@ macro_rules! findings {
                 name: $name,
                 text: include_str!(concat!("../../../findings/", $name, ".toml")),
             },
-            breaks: &[$(AnyCheck::$check),*],
+            breaks: &[$(Check::$check),*],
         }),*]
     };
 }

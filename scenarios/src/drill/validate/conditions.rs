@@ -5,6 +5,7 @@
 
 use redrill_node::SlotRange;
 use redrill_sim::network::Port;
+use redrill_sim::scenario::StepExpectation;
 use redrill_sim::scenario::{
     Cluster, CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
 };
@@ -102,13 +103,12 @@ impl Causes {
         };
         let index = steps.iter().position(is_data).unwrap_or(steps.len());
         steps.splice(index..index, self.before_data);
-        for step in self.after_data {
-            let is_crash = matches!(step.action, StepAction::Crash { .. });
-            scenario.steps.push(step);
+        for mut step in self.after_data {
             // The drill only says that the node is down. A later step may make its failover possible.
-            if is_crash {
-                scenario.accept_any_outcome(scenario.steps.len() - 1);
+            if matches!(step.action, StepAction::Crash { .. }) {
+                step.expectation = Some(StepExpectation::Any);
             }
+            steps.push(step);
         }
     }
 }
@@ -359,5 +359,6 @@ pub(super) const fn step(action: StepAction, line: usize) -> Step {
         optional: false,
         while_forming: false,
         line,
+        number: None,
     }
 }

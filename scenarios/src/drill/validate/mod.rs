@@ -224,11 +224,7 @@ pub(super) fn scenario(
         |period| period.value.us,
     );
     let action_spans = steps.iter().map(|spanned| spanned.action).collect();
-    // Warnings about limits need only those of `Scenario::expectations`.
-    let released = expectations
-        .iter()
-        .filter(|written| written.limit.measure.released().is_some());
-    let expectation_spans = released.map(|limit| limit.span).collect();
+    let expectation_spans = expectations.iter().map(|limit| limit.span).collect();
     let text = |written: &Option<Spanned<String>>| written.as_ref().map(|it| it.value.clone());
     let mut scenario = Scenario {
         name: name(drill, default_name, &mut checker),
@@ -248,8 +244,11 @@ pub(super) fn scenario(
         config_text: directives.text,
         workload,
         weather: weather.weather,
-        steps: steps.iter().map(|spanned| spanned.step.clone()).collect(),
-        expectations: Vec::new(),
+        steps: steps::numbered(&steps),
+        expectations: expectations
+            .into_iter()
+            .map(|written| written.limit)
+            .collect(),
         duration_us,
         converge_within_us,
         has_exam: drill.exam.as_ref().is_some_and(|exam| exam.value),
@@ -257,16 +256,6 @@ pub(super) fn scenario(
         processes: Default::default(),
         deployment,
     };
-    let mut limits = Vec::new();
-    for written in expectations {
-        scenario.set_subject(&written.limit.text, written.subject);
-        limits.push(written.limit);
-    }
-    scenario.set_expectations(&limits);
-    scenario.set_step_numbers(&steps::numbers(&steps));
-    for index in (0..steps.len()).filter(|index| steps[*index].accepts_any) {
-        scenario.accept_any_outcome(index);
-    }
     let next_start = next_start::apply(drill.next_start.as_ref(), &mut scenario, &mut checker);
     causes.add_to(&mut scenario);
     next_start.add_steps(&mut scenario);

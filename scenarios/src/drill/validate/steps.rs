@@ -19,8 +19,6 @@ pub(super) struct SpannedStep {
     pub(super) action: Span,
     pub(super) at: Span,
     pub(super) lasts: Span,
-    /// `expect = "any"`
-    pub(super) accepts_any: bool,
 }
 
 pub(super) fn steps(
@@ -33,13 +31,18 @@ pub(super) fn steps(
     steps.collect()
 }
 
-/// The number of each in its file. The copies that `each` makes of a step have its position.
-pub(super) fn numbers(steps: &[SpannedStep]) -> Vec<u32> {
-    let mut positions = indexmap::IndexSet::new();
-    let indexes = steps
-        .iter()
-        .map(|step| positions.insert_full(step.action).0);
-    indexes.map(|index| index as u32 + 1).collect()
+/// With [`Step::number`]. The copies that `each` makes of a step have its position in the file.
+pub(super) fn numbered(steps: &[SpannedStep]) -> Vec<Step> {
+    let positions: indexmap::IndexSet<Span> = steps.iter().map(|step| step.action).collect();
+    let has_copies = positions.len() < steps.len();
+    let with_number = |spanned: &SpannedStep| {
+        let index = positions.get_index_of(&spanned.action);
+        Step {
+            number: index.filter(|_| has_copies).map(|index| index as u32 + 1),
+            ..spanned.step.clone()
+        }
+    };
+    steps.iter().map(with_number).collect()
 }
 
 /// Reads all keys even after an error, so that all errors are reported at once.
@@ -54,9 +57,9 @@ fn step(
     let lasts_us = step.lasts.as_ref().map(|it| above_zero("for", it, checker));
     let expectation = step.expect.as_ref().map(|word| {
         let words = [
-            ("failover", Some(StepExpectation::Failover)),
-            ("no-failover", Some(StepExpectation::NoFailover)),
-            ("any", None),
+            ("failover", StepExpectation::Failover),
+            ("no-failover", StepExpectation::NoFailover),
+            ("any", StepExpectation::Any),
         ];
         checker.choice(word, "expect", &words)
     });
@@ -79,12 +82,12 @@ fn step(
             trigger: trigger?,
             action: action.value?,
             lasts_us,
-            expectation: expectation.flatten(),
+            expectation,
             optional: step.optional.as_ref().is_some_and(|flag| flag.value),
             while_forming: while_forming.is_some(),
             line: checker.line(span),
+            number: None,
         },
-        accepts_any: expectation == Some(None),
         action: action.span,
         at: step.at.as_ref().map_or(span, |at| at.span),
         lasts: action.length.unwrap_or(span),

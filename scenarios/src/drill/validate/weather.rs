@@ -277,11 +277,9 @@ impl CheckedWeather {
         let Some(action) = action(&fault.action, reader.what, written.span, names, checker) else {
             return;
         };
-        if action
-            .value
-            .as_ref()
-            .is_some_and(|it| it.is_waiting() || it.is_about_pods() || it.session().is_some())
-        {
+        if action.value.as_ref().is_some_and(|it| {
+            it.is_waiting() || it.is_about_pods() || matches!(it, StepAction::Session { .. })
+        }) {
             let message = format!("`{}` is no fault", action.syntax.name());
             checker.add(Draft::error(message, action.span, "only for a [[step]]"));
         }

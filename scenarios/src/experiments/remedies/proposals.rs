@@ -92,7 +92,7 @@ pub(super) fn of_settings(layout: &Layout, keys: &Table, runs: &[RunSummary]) ->
     let pauses_ms = runs
         .iter()
         .flat_map(|run| &run.measures)
-        .flat_map(|run| run.replaced_after_pauses_ms());
+        .flat_map(|run| &run.replaced_after_pauses_ms);
     let all = trade_offs::all(layout, pauses_ms.copied().fold(0.0, f64::max));
     let proposals = all.into_iter().filter_map(
         |TradeOff {

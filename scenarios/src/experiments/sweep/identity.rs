@@ -11,11 +11,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 use super::plan::Sweep;
 
 /// Version of the format of `runs.ndjson`.
-const SCHEMA_VERSION: u32 = 1;
-
-/// Default folders are named after a hash of the first line of `runs.ndjson`. In this hash, the release is always the
-/// first one: so each release finds the folders of the others.
-const RELEASE_IN_HASH: &str = "0.1.0";
+const SCHEMA_VERSION: u32 = 2;
 
 /// The first line of `runs.ndjson`. The number of seeds is not part of it, so that more seeds can be added later.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,8 +34,7 @@ struct Header {
 
 /// The first line of a new `runs.ndjson`.
 pub(super) fn header(sweep: &Sweep) -> String {
-    let [header, ..] = Header::all(sweep);
-    serde_json::to_string(&header).unwrap_or_default() + "\n"
+    serde_json::to_string(&Header::of(sweep)).unwrap_or_default() + "\n"
 }
 
 /// How the sweep to which a first line belongs differs from this one.
@@ -49,10 +44,7 @@ pub(super) fn header(sweep: &Sweep) -> String {
 pub(super) fn difference(line: Value, sweep: &Sweep) -> Result<Option<&'static str>, BadResults> {
     check_version(&line, SCHEMA_VERSION)?;
     let header: Header = serde_json::from_value(line).map_err(BadResults::Malformed)?;
-    let all = Header::all(sweep);
-    let differences = all.iter().map(|it| header.difference(it));
-    let differences: Option<Vec<&'static str>> = differences.collect();
-    Ok(differences.and_then(|differences| differences.first().copied()))
+    Ok(header.difference(&Header::of(sweep)))
 }
 
 /// What the files of recorded weather contain. `fixed` are the overrides of the drill.
@@ -79,27 +71,13 @@ impl Sweep {
     /// A short hash that identifies the drill and the varied values.
     #[must_use]
     pub fn digest(&self) -> String {
-        let [header, ..] = Header::all(self);
-        header.digest()
-    }
-
-    /// The digests that this sweep can have in versions 0.1 and 0.2.
-    #[must_use]
-    pub fn old_digests(&self) -> [String; 4] {
-        Header::all(self).map(Header::digest)
+        Header::of(self).digest()
     }
 }
 
 impl Header {
-    /// The header, followed by those that older versions wrote if the drill had other line ends, or a byte order mark.
-    fn all(sweep: &Sweep) -> [Self; 4] {
-        let unix = sweep.text.replace("\r\n", "\n");
-        let windows = unix.replace('\n', "\r\n");
-        let [marked, marked_windows] = [&unix, &windows].map(|text| format!("\u{feff}{text}"));
-        [unix, windows, marked, marked_windows].map(|text| Self::of(sweep, text))
-    }
-
-    fn of(sweep: &Sweep, mut text: String) -> Self {
+    fn of(sweep: &Sweep) -> Self {
+        let mut text = sweep.text.replace("\r\n", "\n");
         text += &of_recordings(&sweep.base.weather, &sweep.fixed);
         let axes = sweep.axes.iter();
         Self {
@@ -117,9 +95,12 @@ impl Header {
         }
     }
 
+    /// Default folders are named after it. Both versions in it are the first ones, so that each release finds the folders of
+    /// the others.
     fn digest(self) -> String {
         let header = Self {
-            redrill: RELEASE_IN_HASH.to_owned(),
+            schema_version: 1,
+            redrill: "0.1.0".to_owned(),
             ..self
         };
         let header = serde_json::to_vec(&header).unwrap_or_default();

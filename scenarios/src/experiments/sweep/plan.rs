@@ -7,7 +7,6 @@ use redrill_reports::summary::RunSummary;
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal, NODE_TIMEOUT};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
-use redrill_sim::scenario::AnyMeasure;
 use redrill_sim::scenario::{Scenario, passwords};
 use redrill_sim::trace::SIMULATION;
 
@@ -66,7 +65,7 @@ pub struct Sweep {
     pub(super) axes: Vec<Axis>,
     /// Whether redrill has chosen the node-timeouts, so that it may add some.
     pub(super) has_own_grid: bool,
-    pub(super) goals: Vec<Goal<AnyMeasure>>,
+    pub(super) goals: Vec<Goal>,
     pub(super) seeds: Range<u64>,
     /// The seeds that rounds plan with; `None` if the options decide which ones run.
     pub(super) planned_seeds: Option<Range<u64>>,

@@ -10,7 +10,6 @@
 //! A 99th percentile needs hundreds of real failures, and a yearly rate far fewer seeds. So once the objectives for rates are
 //! settled, further seeds leave out the short runs that count what the weather does.
 
-use redrill_sim::scenario::AnyMeasure;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tiny_sort::stable::sort_by;
@@ -147,7 +146,7 @@ fn only(wanted: &[Wanted], finished: &Finished) -> Vec<RunSummary> {
         run.weather_runs.retain(|_| wanted.with_weather);
         if let Some(measures) = &mut run.measures {
             measures
-                .weather_after_drift_mut()
+                .weather_after_drift
                 .take_if(|_| !wanted.with_weather);
         }
         Some(run)
@@ -186,10 +185,10 @@ fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Opti
     if advice.judgement(index) == Some(Judgement::Missed) || needs_record {
         return None;
     }
-    let is_rate = |goal: &Goal<AnyMeasure>| goal.statistic == GoalStatistic::PerDay;
+    let is_rate = |goal: &Goal| goal.statistic == GoalStatistic::PerDay;
     let (mut next, mut has_hope) = (count, true);
     let mut is_open = false;
-    for (goal, judged) in data.all_goals().zip(&advice.judged[index]) {
+    for (goal, judged) in data.goals.iter().zip(&advice.judged[index]) {
         let seeds = if is_rate(&goal) {
             count.with_weather
         } else {

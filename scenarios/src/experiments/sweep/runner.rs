@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
-    SCHEMA_VERSION_OF_OMISSIONS, SCHEMA_VERSION_OF_ROUNDS, Sweep as SweepResult, SweepData, table,
+    Sweep as SweepResult, SweepData, table,
 };
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, in_parallel, run};
@@ -15,7 +15,6 @@ use super::journal::{Finished, JournalError};
 use super::plan::{PlannedConfiguration, Sweep};
 use crate::drill::ENDLESS_RECORDING_US;
 use crate::drill::describe::assumed_weather;
-use crate::drill::unused::Unused;
 use crate::run::judge::judge;
 
 /// Older simulations had no [`Risks`](super::weather_runs::Risks). What the weather did is in their runs themselves.
@@ -52,13 +51,6 @@ pub enum SweepError {
     Run {
         configuration: String,
         error: RunError,
-    },
-    #[doc(hidden)]
-    #[deprecated(since = "0.2.0", note = "is now called `Run`")]
-    #[error("{error}")]
-    Impossible {
-        configuration: String,
-        error: Unused<RunError>,
     },
     #[error(transparent)]
     Threads(RunError),
@@ -222,7 +214,7 @@ impl Sweep {
             if wanted.with_weather {
                 summary.weather_runs = planned.risks.run(&planned.scenario, seed, self.world)?;
                 if let Some(measures) = &mut summary.measures {
-                    *measures.weather_after_drift_mut() =
+                    measures.weather_after_drift =
                         planned
                             .risks
                             .run_after_drift(&planned.scenario, seed, self.world)?;
@@ -260,7 +252,7 @@ impl Sweep {
     /// What no number of runs can decide, if there is such a thing.
     #[must_use]
     pub fn forewarning(&self) -> Option<String> {
-        if self.goals.is_empty() && !self.base.all_expectations().is_empty() {
+        if self.goals.is_empty() && !self.base.expectations.is_empty() {
             return Some(
                 "note: a sweep passes even if it misses [expect]. Give your limits with --expect."
                     .to_owned(),
@@ -279,15 +271,6 @@ impl Sweep {
                 run.assumed.extend_from_slice(&weather);
             }
         }
-        let has_omissions = (self.configurations.iter().zip(&runs))
-            .any(|(planned, runs)| runs.iter().any(|run| planned.lacks_weather(run)));
-        let schema_version = if has_omissions {
-            SCHEMA_VERSION_OF_OMISSIONS
-        } else if runs.iter().all(|it| it.len() == seeds.len()) {
-            SCHEMA_VERSION
-        } else {
-            SCHEMA_VERSION_OF_ROUNDS
-        };
         let value = |text: &String| AxisValue {
             text: text.clone(),
             position: Self::position(text),
@@ -326,7 +309,7 @@ impl Sweep {
                     runs,
                 });
         SweepData {
-            schema_version,
+            schema_version: SCHEMA_VERSION,
             kind: Kind::Sweep,
             drill: self.base.name.clone(),
             question: self.base.question.clone(),
@@ -335,7 +318,7 @@ impl Sweep {
             current: self.current(),
             seeds,
             parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
-            goals: Vec::new(),
+            goals: self.goals.clone(),
             has_weather: !self.base.weather.is_calm(),
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),
             has_yearly_rates,
@@ -349,6 +332,5 @@ impl Sweep {
             },
             configurations: configurations.collect(),
         }
-        .with_goals(self.goals.clone())
     }
 }

@@ -96,12 +96,7 @@ impl ForeignCommand {
                 | Effect::Redirects
                 | Effect::Pauses { .. }
                 | Effect::Migrates
-                | Effect::Other => {
-                    is_in_shard
-                        || !violation
-                            .check
-                            .is_some_and(|check| OF_ONE_NODE.contains(&check))
-                }
+                | Effect::Other => is_in_shard || !OF_ONE_NODE.contains(&violation.check),
             }
     }
 }
@@ -204,7 +199,7 @@ fn sent_us(records: &[Record]) -> Option<u64> {
 
 /// An operator who moves slots by hand can leave keys behind, and can give slots to two masters of a shard.
 fn needs_no_model(violation: &Violation, trace: &Trace) -> bool {
-    matches!(violation.check, Some(Check::NoCrash | Check::SameKeys))
+    matches!(violation.check, Check::NoCrash | Check::SameKeys)
         || defect_of(violation, trace)
             .is_some_and(|kind| !matches!(kind, DefectKind::ForeignKeys | DefectKind::SecondMaster))
 }

@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::path::Path;
 
-use redrill_reports::expectations::{ExpectationOutcome, evaluate_all};
+use redrill_reports::expectations::{ExpectationOutcome, evaluate};
 use redrill_reports::measures::programs::{ProblemKind, ProgramResult, RepeatedWrites};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
@@ -146,20 +146,16 @@ fn meets_limits(scenario: &Scenario, run: &RunSummary, program: &ProgramResult) 
     let counts =
         |program: &ProgramResult| program.repeated_writes.as_ref().map(RepeatedWrites::weight);
     let has_most = programs_of(run).all(|other| counts(other) <= counts(program));
-    let mut limits = scenario.all_expectations();
+    let mut limits = scenario.expectations.clone();
     limits.retain(|limit| {
-        let clients = scenario
-            .subjects()
-            .get(&limit.text)
-            .and_then(|subject| subject.clients.as_ref());
-        if let Some(Clients::Named(name)) = clients {
+        if let Some(Clients::Named(name)) = &limit.subject.clients {
             *name == program.name
         } else {
             has_most
         }
     });
     let measures: Vec<_> = run.measures.iter().collect();
-    let results = evaluate_all(&limits, &measures);
+    let results = evaluate(&limits, &measures);
     results
         .iter()
         .all(|result| result.outcome == ExpectationOutcome::Met)

@@ -20,7 +20,7 @@ use std::sync::OnceLock;
 
 use redrill_reports::measures::programs::{Problem, ProgramResult, worst};
 use redrill_reports::summary::{Issue, RunSummary};
-use redrill_sim::scenario::{AnyMeasure, Scenario};
+use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Trace;
 use toml::{Table, Value};
 
@@ -154,7 +154,7 @@ impl ProgramHunt {
             .as_ref()
             .filter(|_| has_none && self.base.contains_key("expect"));
         let uncounted =
-            limited.and_then(|measures| measures.why_incomplete(AnyMeasure::RepeatedWrites));
+            limited.and_then(|measures| measures.why_incomplete(Measure::RepeatedWrites));
         doubt_of_survival(run).or(uncounted.map(|why| format!("repeated-writes is unknown: {why}")))
     }
 
@@ -187,7 +187,7 @@ impl ProgramHunt {
 /// That part of `[expect]`, or of a table in it.
 fn limits_of_repeats(limits: &Value) -> Option<Value> {
     let kept = limits.as_table()?.iter().filter_map(|(key, value)| {
-        let own = (key == AnyMeasure::RepeatedWrites.name()).then(|| value.clone());
+        let own = (key == Measure::RepeatedWrites.name()).then(|| value.clone());
         Some((key.clone(), own.or_else(|| limits_of_repeats(value))?))
     });
     let kept: Table = kept.collect();

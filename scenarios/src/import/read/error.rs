@@ -8,7 +8,6 @@ use redrill_node::nodes_conf::NodesConfError;
 use super::passwords;
 use crate::drill::deployment_file::DeploymentFile;
 use crate::drill::diagnostic::Draft;
-use crate::drill::unused::Unused;
 use crate::drill::{Diagnostic, Diagnostics, InvalidDrill, Sources, non_empty_range};
 
 /// An error that prevents the import.
@@ -69,13 +68,6 @@ pub enum ImportError {
     /// A part of a `--zone` that matches no node.
     #[error("--zone {zone}: no node matches `{pattern}`")]
     NoSuchNode { zone: String, pattern: String },
-    #[doc(hidden)]
-    #[deprecated(since = "0.2.0", note = "is now called `NoSuchNode`")]
-    #[error("{pattern}")]
-    NobodyThere {
-        zone: String,
-        pattern: Unused<String>,
-    },
 }
 
 redrill_sim::debug_as_display!(ImportError);
@@ -128,8 +120,7 @@ impl ImportError {
                 "add them to a --zone, by network (10.1.0.0/16), host, host:port, port, or name (m1)"
             }
             Self::TwoZones { .. } => "remove it from one of the zones",
-            #[allow(deprecated, reason = "it has no value")]
-            Self::NoSuchNode { .. } | Self::NobodyThere { .. } => "correct it or remove it",
+            Self::NoSuchNode { .. } => "correct it or remove it",
         };
         InvalidDrill::one(Diagnostic::without_position(message, help))
     }

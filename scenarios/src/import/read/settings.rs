@@ -59,31 +59,6 @@ fn is_copied(directive: &Directive) -> bool {
     is_simulated(directive) && !NOT_COPIED.contains(&directive.name)
 }
 
-/// The settings that version 0.3 imported.
-#[deprecated(since = "0.4.0", note = "`settings()` has all that are imported")]
-pub const SETTINGS: [&str; 20] = [
-    "cluster-node-timeout",
-    "cluster-replica-validity-factor",
-    "cluster-replica-no-failover",
-    "cluster-require-full-coverage",
-    "cluster-allow-replica-migration",
-    "cluster-migration-barrier",
-    "cluster-allow-reads-when-down",
-    "appendonly",
-    "appendfsync",
-    "no-appendfsync-on-rewrite",
-    "save",
-    "repl-ping-replica-period",
-    "repl-timeout",
-    "repl-backlog-size",
-    "repl-diskless-sync-delay",
-    "min-replicas-to-write",
-    "min-replicas-max-lag",
-    "client-output-buffer-limit",
-    "stop-writes-on-bgsave-error",
-    "shutdown-on-sigterm",
-];
-
 /// Those that an imported drill always has, because they decide most.
 pub(crate) const MAIN: [&str; 4] = ["cluster-node-timeout", "appendonly", "appendfsync", "save"];
 

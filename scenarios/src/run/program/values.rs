@@ -1,8 +1,8 @@
 //! The values that programs hand over to their test.
 
+use redrill_sim::trace::Event;
 use std::collections::BTreeMap;
 
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::Trace;
 use serde::de::DeserializeOwned;
 
@@ -49,7 +49,7 @@ pub(crate) fn take(trace: &mut Trace) -> Vec<(String, String)> {
     let mut values = Vec::new();
     let clients = &trace.header.clients;
     trace.records.retain(|record| {
-        let Some(HiddenEvent::HandedOver { client, json }) = record.event.hidden() else {
+        let Event::HandedOver { client, json } = &record.event else {
             return true;
         };
         values.push((clients[usize::from(*client)].name.clone(), json.clone()));

@@ -57,7 +57,7 @@ fn hanging(keys: &str) -> Drill {
 fn measured(outcome: &Outcome) -> Vec<f64> {
     outcome
         .summary
-        .expectations
+        .all_expectations()
         .iter()
         .map(|limit| limit.measured.unwrap())
         .collect()
@@ -191,7 +191,7 @@ fn the_time_in_which_a_library_holds_a_write_back_is_a_gap() {
             .unwrap();
         let drill = drill.client("shop", move |cluster| hold_back(cluster, holds_for_ms));
         let outcome = drill.simulate(&|_| ()).unwrap();
-        let limit = &outcome.summary.expectations[0];
+        let limit = &outcome.summary.all_expectations()[0];
         assert_eq!(
             (limit.outcome, limit.at_least),
             (wanted, at_least),
@@ -240,7 +240,7 @@ fn a_gap_that_rare_writes_show_only_in_part_meets_a_limit_above_the_time_between
             expect.client.c1.write-gap = 'max < {limit}'"
         ));
         let outcome = drill.unwrap().simulate(&|_| ()).unwrap();
-        let limit = &outcome.summary.expectations[0];
+        let limit = &outcome.summary.all_expectations()[0];
         assert_eq!((limit.outcome, limit.at_least), (wanted, true), "{outcome}");
     }
 }
@@ -261,7 +261,11 @@ fn only_a_redirect_that_is_never_followed_is_a_failed_operation() {
             }
         });
         let outcome = drill.simulate(&|_| ()).unwrap();
-        assert_eq!(outcome.summary.expectations[0].outcome, wanted, "{outcome}");
+        assert_eq!(
+            outcome.summary.all_expectations()[0].outcome,
+            wanted,
+            "{outcome}"
+        );
     }
 }
 
@@ -285,8 +289,10 @@ fn the_saved_log_and_the_saved_summary_keep_the_subject() {
         (7, 4)
     );
     assert_eq!(
-        redrill::replay(&trace, "", &|_| ()).summary.expectations,
-        summary.expectations
+        redrill::replay(&trace, "", &|_| ())
+            .summary
+            .all_expectations(),
+        summary.all_expectations()
     );
 }
 

@@ -46,7 +46,7 @@ fn a_program_whose_work_has_ended_before_the_fault_meets_only_a_limit_for_lost_w
             }
         });
         let outcome = drill.simulate(&|_| ()).unwrap();
-        let limits = outcome.summary.expectations.iter();
+        let limits = outcome.summary.all_expectations().iter();
         let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
         assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
         assert!(
@@ -121,7 +121,7 @@ fn a_reader_meets_no_limit_for_writes_with_the_data_that_it_has_put_there_first(
         }
     });
     let outcome = drill.simulate(&|_| ()).unwrap();
-    let limits = outcome.summary.expectations.iter();
+    let limits = outcome.summary.all_expectations().iter();
     let outcomes = Vec::from_iter(limits.map(|limit| limit.outcome));
     assert_eq!(outcomes, [Met, NotEnoughData], "{outcome}");
 }

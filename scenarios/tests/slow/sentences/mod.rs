@@ -81,7 +81,7 @@ fn texts(summary: &Summary) -> Vec<String> {
     let mut all: Vec<String> = answer.sentences().map(|said| said.text.clone()).collect();
     all.extend(summary.explanations.clone());
     for run in summary.measures() {
-        all.extend(run.stories().iter().flat_map(of_story));
+        all.extend(run.stories.iter().flat_map(of_story));
         all.extend(run.outages.iter().map(|outage| outage.explanation.clone()));
         all.extend(
             run.side_effects

@@ -9,6 +9,7 @@ use std::ops::Range;
 use super::request::{Request, RequestKind};
 use crate::log::attempt::End;
 use crate::log::recorder::Recorder;
+use crate::log::trace::Access;
 use crate::log::trace::Outcome;
 
 /// The writes that succeeded on one connection, in their order.
@@ -65,9 +66,10 @@ impl AnsweredWrites {
                 continue;
             };
             if outcome == Outcome::Ok || age == 0 || write.answered_us > sent_us {
-                (operation.outcome, operation.write) = (outcome, Some(write.write));
+                operation.outcome = outcome;
+                operation.access = Access::Write(write.write);
             } else if operation.outcome == Outcome::Ok {
-                operation.write = None;
+                operation.access = Access::new(None);
             }
         }
         if outcome == Outcome::Ok {

@@ -14,6 +14,7 @@ mod tests;
 
 use std::collections::VecDeque;
 
+use crate::log::trace::Access;
 use bytes::BytesMut;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{Reply, command_digest};
@@ -23,7 +24,7 @@ use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind, shown};
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::recorder::Recorder;
-use crate::log::refusals::ErrorCode;
+use crate::log::trace::ErrorCode;
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use crate::scenario::NodeSpec;
 
@@ -119,12 +120,13 @@ impl ObservedClient {
             client: self.client,
             number,
             issued_us: attempts.first_us,
-            write,
+            access: Access::new(write),
             key,
             slot,
             node,
             requests,
             outcome,
+            refusal: None,
         })
     }
 
@@ -344,9 +346,9 @@ impl ObservedConnection {
             (_, Reply::Error(text))
                 if outcome(reply) == Outcome::Error && !request.is_abandoned =>
             {
-                if let Some(operation) = log.client.end(&request, self.node, Outcome::Error) {
+                if let Some(mut operation) = log.client.end(&request, self.node, Outcome::Error) {
+                    operation.refusal = Some(ErrorCode::of(text));
                     log.recorder.operation(log.now_us, operation);
-                    log.recorder.refused(ErrorCode::of(text));
                 }
             }
             _ => self.end(&request, outcome(reply), log),

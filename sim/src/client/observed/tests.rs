@@ -70,7 +70,7 @@ fn operations(requests: &[&str], replies: &str) -> Vec<Operation> {
 
 /// The outcome of each operation; "acknowledged" for a successful write.
 fn outcomes(script: &[&str]) -> String {
-    let word = |it: Operation| match (it.outcome, it.write) {
+    let word = |it: Operation| match (it.outcome, it.write()) {
         (Outcome::Ok, Some(_)) => "acknowledged".to_owned(),
         (outcome, _) => format!("{outcome:?}").to_lowercase(),
     };
@@ -82,8 +82,8 @@ fn a_request_for_a_key_is_an_operation() {
     let done = operations(&["SET k v", "PING", "GET k"], "+OK\r\n+PONG\r\n$1\r\nv\r\n");
     let outcomes: Vec<_> = done.iter().map(|it| (it.number, it.outcome)).collect();
     assert_eq!(outcomes, [(0, Outcome::Ok), (1, Outcome::Ok)]);
-    assert_eq!(done[0].write, Some(write_digest(b"k", b"v")));
-    assert_eq!((done[1].write, done[1].issued_us), (None, 3_000_000));
+    assert_eq!(done[0].write(), Some(write_digest(b"k", b"v")));
+    assert_eq!((done[1].write(), done[1].issued_us), (None, 3_000_000));
 }
 
 #[test]
@@ -111,14 +111,14 @@ fn a_retry_after_an_error_has_the_latency_of_all_attempts() {
 #[test]
 fn a_refused_write_is_not_an_acknowledged_one() {
     let done = operations(&["INCR k"], "-WRONGTYPE Operation against a key\r\n");
-    assert_eq!((done[0].outcome, done[0].write), (Outcome::Ok, None));
+    assert_eq!((done[0].outcome, done[0].write()), (Outcome::Ok, None));
 }
 
 #[test]
 fn a_script_is_one_write_unless_it_is_unknown_or_read_only() {
     let requests = ["EVALSHA a 1 k", "EVAL b 1 k", "FCALL_RO c 1 k"];
     let done = operations(&requests, "-NOSCRIPT No matching script\r\n:1\r\n:1\r\n");
-    let writes: Vec<_> = done.iter().map(|it| it.write).collect();
+    let writes: Vec<_> = done.iter().map(|it| it.write()).collect();
     let digest = command_digest(&["EVAL", "b", "1", "k"].map(Word::from));
     assert_eq!(writes, [None, Some(digest), None]);
 }
@@ -127,9 +127,9 @@ fn a_script_is_one_write_unless_it_is_unknown_or_read_only() {
 fn a_transaction_is_acknowledged_by_its_exec() {
     let requests = ["MULTI", "SET k v", "EXEC"];
     let executed = operations(&requests, "+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
-    assert!(executed[0].write.is_some() && executed.len() == 1);
+    assert!(executed[0].write().is_some() && executed.len() == 1);
     let aborted = operations(&requests, "+OK\r\n+QUEUED\r\n*-1\r\n");
-    assert!(aborted[0].write.is_none() && aborted.len() == 1);
+    assert!(aborted[0].write().is_none() && aborted.len() == 1);
 }
 
 #[test]

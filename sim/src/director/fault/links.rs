@@ -2,7 +2,7 @@
 
 use super::prelude::*;
 use crate::director::select::Selection;
-use crate::log::hidden_event::HiddenEvent;
+use crate::log::trace::Event;
 use crate::machine::network::{Degradation, HostNumber, Port, Route};
 
 /// With a shorter one, a story does not say that a replica lags.
@@ -151,10 +151,9 @@ impl Links {
         stage.record_as(fault.kind(), fault, &self.targets, silent)?;
         if let ([from, to], Some(Port::Bus), false) = (&self.groups[..], port, self.both_ways) {
             let [from, to] = [from, to].map(|end| end.nodes.iter().copied().collect());
-            stage.director.record(
-                stage.now_us,
-                HiddenEvent::BusPortBlocked { from, to }.into(),
-            );
+            stage
+                .director
+                .record(stage.now_us, Event::BusPortBlocked { from, to });
         }
         stage.world.change_network(&mut |network| {
             pairs.iter().for_each(|&(from, to)| network.cut(from, to));
@@ -177,10 +176,9 @@ impl Links {
             .chain(self.both_ways.then_some([other, one]))
         {
             let [from, to] = ends.map(|end| end.nodes.iter().copied().collect());
-            stage.director.record(
-                stage.now_us,
-                HiddenEvent::Delayed { from, to, delay_us }.into(),
-            );
+            stage
+                .director
+                .record(stage.now_us, Event::Delayed { from, to, delay_us });
         }
     }
 

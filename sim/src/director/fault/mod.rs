@@ -13,7 +13,6 @@ mod edit_config;
 mod full_disk;
 mod hang_disk;
 mod isolate;
-#[doc(hidden)]
 pub mod links;
 mod load;
 mod move_slots;
@@ -30,12 +29,10 @@ mod scale_down;
 mod session;
 mod slow_disk;
 mod stall;
-#[doc(hidden)]
 pub mod syntax;
 mod wait;
 
 use syntax::{Syntax, Values};
-#[doc(hidden)]
 pub use wait::Settling;
 
 use crate::director::{Begun, Stage};
@@ -43,8 +40,8 @@ pub use crate::log::fault_kind::FaultKind;
 use crate::machine::network::Port;
 use crate::scenario::deployment::Deployment;
 use crate::scenario::words::Wording;
-use crate::scenario::{AnyAction, Selector, faults};
 pub use crate::scenario::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
+use crate::scenario::{Selector, faults};
 
 /// What the file of a fault needs.
 mod prelude {
@@ -56,23 +53,22 @@ mod prelude {
     pub(super) use crate::scenario::words::Wording;
 }
 
-/// Connects each case of [`AnyAction`] with the type in its file.
+/// Connects each case of [`StepAction`] with the type in its file.
 macro_rules! connect_files {
-    ($($part:ident: $($file:ident::$name:ident { $($field:ident: $type:ty),* })*);*) => {
+    ($($file:ident::$name:ident { $($field:ident: $type:ty),* })*) => {
         /// All faults, in the order of `docs/reference/drills.md`.
-        #[doc(hidden)]
-        pub const FAULTS: &[Listed] = &[$($(Listed {
+        pub const FAULTS: &[Listed] = &[$(Listed {
             syntax: $file::$name::SYNTAX,
             read: |values| {
                 let $file::$name { $($field),* } = Declared::read(values)?;
-                Some(AnyAction::$name { $($field),* }.into())
+                Some(StepAction::$name { $($field),* })
             },
-        },)*)*];
+        },)*];
 
-        impl AnyAction {
+        impl StepAction {
             pub(crate) fn fault(&self) -> Box<dyn Fault> {
                 match self.clone() {
-                    $($(AnyAction::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*)*
+                    $(StepAction::$name { $($field),* } => Box::new($file::$name { $($field),* }),)*
                 }
             }
         }
@@ -82,7 +78,6 @@ macro_rules! connect_files {
 faults!(connect_files);
 
 /// An entry of [`FAULTS`].
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Listed {
     pub syntax: Syntax,
@@ -119,7 +114,6 @@ pub(crate) trait Fault {
 }
 
 /// What is known about a fault without a run. Sweeps choose their runs by it.
-#[doc(hidden)]
 #[derive(Clone, PartialEq, Debug)]
 pub enum Effect {
     /// Processes end.
@@ -168,16 +162,15 @@ impl Effect {
 }
 
 impl StepAction {
-    #[doc(hidden)]
     #[must_use]
     pub fn effect(&self) -> Effect {
-        self.open().fault().effect()
+        self.fault().effect()
     }
 
     /// A sentence such as `the master of slot 0 is killed`. `zones` are those of the cluster.
     #[must_use]
     pub fn words(&self, zones: &[String]) -> String {
-        self.open().fault().words(&Wording {
+        self.fault().words(&Wording {
             zones,
             ..Wording::default()
         })

@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Director;
 use super::world::World;
 use crate::judge::cluster_state::{Ending, Files};
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::supervised::{Happening, Supervised};
 use crate::log::trace::{Event, FaultSource, NodeNumber, ProcessChange};
 use crate::scenario::deployment::{Address, Kind, Restart, Supervisor, Template};
@@ -323,7 +322,7 @@ impl<'a> Director<'a> {
             words,
             host: host.map(|it| self.scenario.deployment.hosts[it].name.clone()),
         };
-        self.record(now_us, HiddenEvent::Supervised(supervised).into());
+        self.record(now_us, Event::Supervised(Box::new(supervised)));
     }
 }
 

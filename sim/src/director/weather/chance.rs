@@ -96,14 +96,12 @@ impl Source {
 
     /// Whether a run can give its faults any length, and a longer one is never less harmful. That is not so for a crash: a
     /// quick restart loses data, and a slow one does not.
-    #[doc(hidden)]
     #[must_use]
     pub const fn has_breaking_point(&self) -> bool {
         self.silences && matches!(self.lengths, Lengths::Drawn(_))
     }
 
     /// Whether its faults only pause replicas or their disks, which cannot help to replace a master.
-    #[doc(hidden)]
     #[must_use]
     pub fn spares_masters(&self, scenario: &Scenario) -> bool {
         let pauses_replica = |action: &WeatherAction| {
@@ -113,7 +111,6 @@ impl Source {
     }
 
     /// Separates the faults that can get a master replaced from those on other hosts.
-    #[doc(hidden)]
     #[must_use]
     pub fn by_role(&self, scenario: &Scenario) -> Vec<Self> {
         let actions = self.actions.iter();

@@ -30,7 +30,6 @@ struct Hazard {
 }
 
 /// How the weather of a scenario moves its masters.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct Drift {
     hazards: Vec<Hazard>,

@@ -20,7 +20,6 @@ use litemap::LiteMap;
 
 pub use chance::{Chosen, Source};
 pub use draw::{MAX_WEATHER_FAULTS, TooManyWeatherFaults, draw};
-#[doc(hidden)]
 pub use drift::Drift;
 pub use extra::{blocked_us, can_isolate, silence_us};
 
@@ -95,7 +94,7 @@ impl Director<'_> {
             .is_none_or(|(node, role)| stage.select(role).is_ok_and(|it| it.nodes.contains(&node)));
         if has_role
             && stage.begin(
-                &*occurrence.action.open().fault(),
+                &*occurrence.action.fault(),
                 has_length.then_some(planned.lasts_us),
             )
         {

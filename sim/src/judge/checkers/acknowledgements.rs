@@ -147,7 +147,7 @@ impl Checker for Acknowledgements {
             *limits = NodeDeadlines::default();
         } else if let Event::Operation(operation) = &record.event
             && operation.outcome == Outcome::Ok
-            && let Some(write) = operation.write
+            && let Some(write) = operation.write()
             && let Some(node) = operation.node
         {
             self.acknowledged(cluster, operation, write, node, index, at_us);

@@ -1,25 +1,24 @@
 //! The parts of each invariant, and the evidence that they read.
 //!
-//! A checker reports under an [`AnyCheck`]. If the log lacks evidence for it, the report is dropped and the result says
+//! A checker reports under a [`Check`]. If the log lacks evidence for it, the report is dropped and the result says
 //! "not checked". So checkers do not ask what a log has, and none can raise an alarm about a record that was never written.
 
 use serde::{Deserialize, Serialize};
 
-use super::{Check, Invariant};
+use super::Invariant;
 use crate::log::evidence::Evidence;
 use crate::log::trace::Header;
 
 macro_rules! checks {
     ($($invariant:ident $check:ident $words:literal reads $($kind:ident),+;)*) => {
-        /// A part of an invariant. Later releases add more.
+        /// A part of an invariant.
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
-        #[non_exhaustive]
-        pub enum AnyCheck {
+        pub enum Check {
             $(#[doc = $words] $check,)*
         }
 
-        impl AnyCheck {
+        impl Check {
             pub const ALL: &'static [Self] = &[$(Self::$check,)*];
 
             #[must_use]
@@ -97,30 +96,28 @@ checks! {
 /// A part of an invariant for which the log lacks evidence. Unlike [`super::Unknown`], it is the same in all runs of a
 /// world, and does not change the verdict.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct NotChecked<C = Check> {
+pub struct NotChecked {
     pub code: Invariant,
-    pub check: C,
+    pub check: Check,
     pub lacks: Vec<Evidence>,
 }
 
-impl NotChecked<AnyCheck> {
+impl NotChecked {
     pub(super) fn all(header: &Header) -> Vec<Self> {
-        let each = AnyCheck::ALL.iter().map(|&check| Self {
+        let each = Check::ALL.iter().map(|&check| Self {
             code: check.invariant(),
             check,
             lacks: header.lacks(check.reads()),
         });
         each.filter(|it| !it.lacks.is_empty()).collect()
     }
-}
 
-impl<C: Copy + Into<AnyCheck>> NotChecked<C> {
     /// `no server crashes: the log does not show failed assertions`.
     #[must_use]
     pub fn words(&self) -> String {
         format!(
             "{}: {}",
-            self.check.into().words(),
+            self.check.words(),
             Evidence::not_shown(&self.lacks)
         )
     }

@@ -139,7 +139,6 @@ impl Connectivity {
     }
 
     /// Whether the network drops their messages in any direction, also if one of them does not run.
-    #[doc(hidden)]
     #[must_use]
     pub fn is_cut(&self, one: NodeNumber, other: NodeNumber) -> bool {
         self.cuts.contains_key(&(one, other)) || self.cuts.contains_key(&(other, one))

@@ -4,19 +4,16 @@
 //! owns the slot according to its own view. Two such nodes are legal for a while, under different
 //! config epochs. But this is the time in which writes can be lost, so reports show it.
 
-use redrill_node::SlotRange;
-use serde::{Deserialize, Serialize};
+use redrill_node::{Fact, SlotRange};
 use tiny_sort::stable::sort_by_key;
 
 use super::cluster_model::{ClusterModel, Process};
 use super::served_slots::ServedSlots;
-use super::slot_coverage::changes_service;
 use super::slot_map::overlap;
 use crate::log::trace::{Event, Header, NodeNumber, Outcome, Phase, Record};
 
 /// A time in which two masters would serve the same slots.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, PartialEq, Debug)]
 pub struct DualMaster {
     /// The earlier master first.
     pub nodes: (NodeNumber, NodeNumber),
@@ -63,7 +60,7 @@ impl DualMasterTracker {
         if let Event::Operation(operation) = &record.event {
             if !self.open.is_empty()
                 && operation.outcome == Outcome::Ok
-                && let (Some(node), Some(_)) = (operation.node, operation.write)
+                && let (Some(node), Some(_)) = (operation.node, operation.write())
             {
                 self.acknowledged(node, operation.slot, at_us);
             }
@@ -192,6 +189,19 @@ impl DualMasterTracker {
     }
 }
 
+/// Whether a fact can change which slots a node would serve.
+const fn changes_service(fact: &Fact) -> bool {
+    matches!(
+        fact,
+        Fact::ClusterState { .. }
+            | Fact::SlotsOwned { .. }
+            | Fact::Role { .. }
+            | Fact::Started { .. }
+            | Fact::PeerRole { .. }
+            | Fact::NodeRemoved { .. }
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::test_log::{Log, THIRDS};
@@ -215,13 +225,13 @@ mod tests {
                 .operation(write, Some(write), node, 1, Outcome::Ok);
         }
         log.at(25_050).m1_follows_r1();
-        let coverage = log.converge_and_check().coverage;
-        let [dual] = &coverage.dual_masters[..] else {
-            panic!("{coverage:#?}")
+        let findings = log.converge_and_check();
+        let [dual] = &findings.dual_masters[..] else {
+            panic!("{findings:#?}")
         };
         assert_eq!((dual.nodes, dual.epochs), ((3, 0), (4, 1)));
         assert_eq!(dual.slots, [THIRDS[0]]);
         assert_eq!((dual.from_us, dual.to_us), (25_000_000, 25_050_000));
-        assert_eq!(coverage.dual_master_us(), 10_000);
+        assert_eq!(findings.dual_master_us(), 10_000);
     }
 }

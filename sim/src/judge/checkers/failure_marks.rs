@@ -193,9 +193,7 @@ fn doubt_marks_of(
     findings: &mut Findings,
 ) {
     let is_doubtful = |it: &mut Violation| {
-        it.check == Some(Check::FailQuorum)
-            && it.at_us == at_us
-            && it.nodes.first() == Some(&winner)
+        it.check == Check::FailQuorum && it.at_us == at_us && it.nodes.first() == Some(&winner)
     };
     for violation in Vec::from_iter(findings.violations.extract_if(.., is_doubtful)) {
         let words = format!(

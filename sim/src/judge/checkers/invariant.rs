@@ -57,15 +57,11 @@ invariants! {
 }
 
 impl Invariant {
-    /// By its name or its label, also the label that it had up to version 0.5.
+    /// By its name or its label.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         let is_it = |it: &Self| it.name().eq_ignore_ascii_case(name) || it.label() == name;
-        match name {
-            "slot-coverage" => Some(Self::S),
-            "data-loss" => Some(Self::D),
-            _ => Self::ALL.iter().copied().find(is_it),
-        }
+        Self::ALL.iter().copied().find(is_it)
     }
 }
 

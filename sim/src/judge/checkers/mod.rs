@@ -7,7 +7,7 @@
 //! The checkers judge the servers, so they accept everything that Redis Cluster allows, even if it
 //! surprises users: two masters for a slot under different epochs for a while, or a stalled master
 //! that answers queued clients before its first cron. Such times are measured instead
-//! ([`SlotCoverage`]), and lost writes are explained ([`LossLedger`]).
+//! ([`DualMaster`]), and lost writes are explained ([`LossLedger`]).
 //!
 //! No checker says how long the cluster may take while faults happen: that depends on too much. After the last
 //! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). But what a node decides alone, from the
@@ -22,10 +22,8 @@ mod ballots;
 mod candidates;
 mod checks;
 mod claims;
-#[doc(hidden)]
 pub mod cluster_model;
 mod cluster_state;
-#[doc(hidden)]
 pub mod connectivity;
 mod crashes;
 mod current_epochs;
@@ -53,7 +51,6 @@ mod loss_ledger;
 mod lost_elections;
 mod membership;
 mod occasions;
-mod old_names;
 mod one_vote;
 mod operation_groups;
 mod operator_commands;
@@ -64,7 +61,6 @@ mod reads_when_down;
 mod replica_migrations;
 mod restarts;
 mod served_slots;
-mod slot_coverage;
 mod slot_epochs;
 pub mod slot_map;
 mod slots;
@@ -84,23 +80,13 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use tiny_sort::stable::sort_by_key;
 
-pub use crate::released::Check;
-#[doc(hidden)]
-pub use crate::released::FindingsAnnex;
-pub use checks::{AnyCheck, NotChecked};
-#[doc(hidden)]
+pub use checks::{Check, NotChecked};
 pub use cluster_model::ClusterModel;
 pub use dual_masters::DualMaster;
 pub use invariant::Invariant;
-#[doc(hidden)]
 pub use loss_ledger::StepWrites;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
 pub use occasions::RuleResult;
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use old_names::{Code, Exposure, Ledger};
-pub use slot_coverage::{SlotCoverage, UnservedSlots};
-#[doc(hidden)]
 pub use slot_map::describe_slots;
 
 use crate::log::evidence::Evidence;
@@ -108,7 +94,6 @@ use crate::log::trace::{Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
 /// Checks one invariant while the log is read.
-#[doc(hidden)]
 pub trait Checker {
     /// Handles the next record. `cluster` does not include this record yet, and `index` is its
     /// index in the log.
@@ -129,14 +114,11 @@ pub trait Checker {
 }
 
 /// A broken invariant.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
     pub code: Invariant,
-    /// The part of the invariant; `None` in results from before version 0.4, and for a check that is newer than
-    /// release 0.5. [`Findings::check_of`] knows that too.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub check: Option<Check>,
+    /// The part of the invariant.
+    pub check: Check,
     /// Microseconds since the run began.
     pub at_us: u64,
     /// The nodes involved.
@@ -148,8 +130,7 @@ pub struct Violation {
 }
 
 /// Something that could not be checked. It makes the run inconclusive.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Unknown {
     /// The invariant that could not be checked; `None` if the whole run is in question.
     pub code: Option<Invariant>,
@@ -174,29 +155,20 @@ pub enum Verdict {
 }
 
 /// Everything that the checkers found in a log.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Findings {
     /// Ordered by time.
     pub violations: Vec<Violation>,
     /// Ordered by time.
     pub unknowns: Vec<Unknown>,
-    /// The parts of invariants for which the log lacks evidence. See also [`Self::all_not_checked`].
-    #[serde(default)]
+    /// The parts of invariants for which the log lacks evidence.
     pub not_checked: Vec<NotChecked>,
     /// The invariants that had an occasion to break.
-    #[serde(default)]
     pub tested: BTreeSet<Invariant>,
     /// Acknowledged writes that were lost, and why.
     pub ledger: LossLedger,
-    /// Times in which slots had two masters or none.
-    #[serde(rename = "exposure")]
-    pub coverage: SlotCoverage,
-    /// Reads as `coverage`, and carries what the other fields cannot say about later checks.
-    #[doc(hidden)]
-    #[deprecated(since = "0.2.0", note = "is now called `coverage`")]
-    #[serde(skip)]
-    pub exposure: FindingsAnnex,
+    /// Times in which slots had two masters, ordered by their start.
+    pub dual_masters: Vec<DualMaster>,
 }
 
 impl Findings {
@@ -224,48 +196,57 @@ impl Findings {
         codes
     }
 
+    /// The longest time in which two masters acknowledged writes to the same slots.
+    pub fn dual_master_us(&self) -> u64 {
+        let times = self.dual_masters.iter();
+        times
+            .map(|dual| dual.both_acknowledged_us)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Whether the log has the evidence for a check.
+    pub fn can(&self, check: Check) -> bool {
+        self.not_checked.iter().all(|part| part.check != check)
+    }
+
     /// Whether a node has broken a check before. A node that ignores a kind of packet does so again and again.
-    fn has(&self, check: impl Into<AnyCheck>, node: NodeNumber) -> bool {
-        let check = check.into();
+    fn has(&self, check: Check, node: NodeNumber) -> bool {
         let mut violations = self.violations.iter();
-        violations.any(|violation| {
-            self.check_of(violation) == Some(check) && violation.nodes.first() == Some(&node)
-        })
+        violations
+            .any(|violation| violation.check == check && violation.nodes.first() == Some(&node))
     }
 
     pub(crate) fn violation(
         &mut self,
-        check: impl Into<AnyCheck>,
+        check: Check,
         at_us: u64,
         nodes: &[NodeNumber],
         evidence: &[usize],
         words: String,
     ) {
-        let check = check.into();
         if !self.can(check) {
             return;
         }
         let (nodes, evidence) = (nodes.to_vec(), evidence.to_vec());
-        let violation = Violation {
+        self.violations.push(Violation {
             code: check.invariant(),
-            check: check.released(),
+            check,
             at_us,
             nodes,
             words,
             evidence,
-        };
-        self.add_violation(check, violation);
+        });
     }
 
     /// A check has its evidence, but cannot decide this case.
     pub(crate) fn undecided(
         &mut self,
-        check: impl Into<AnyCheck>,
+        check: Check,
         at_us: u64,
         evidence: &[usize],
         words: String,
     ) {
-        let check = check.into();
         if self.can(check) {
             self.unknown(Some(check.invariant()), at_us, evidence, words);
         }
@@ -284,35 +265,27 @@ impl Findings {
 /// Checks all invariants on a log.
 #[must_use]
 pub fn check(trace: &Trace) -> Findings {
-    let mut findings = Findings::default();
-    for part in NotChecked::all(&trace.header) {
-        findings.add_not_checked(part);
-    }
+    let mut findings = Findings {
+        not_checked: NotChecked::all(&trace.header),
+        ..Findings::default()
+    };
     let mut occasions = occasions::Occasions::default();
     let mut cluster = ClusterModel::new(&trace.header);
     let mut checkers = list::Checkers::new(trace, &cluster);
-    let mut coverage = slot_coverage::CoverageTracker::new(&trace.header);
     let mut dual_masters = dual_masters::DualMasterTracker::new(&trace.header);
     for (index, record) in trace.records.iter().enumerate() {
         checkers.observe(&cluster, index, record, &mut findings);
         let is_data = record.event.data().is_some();
         if !is_data {
-            check_step(&cluster, &trace.records, index, &mut findings);
+            check_step(&cluster, trace, index, &mut findings);
             occasions.observe(record);
         }
         cluster.apply(record);
-        if !is_data {
-            coverage.observe(&cluster, record);
-        }
         dual_masters.observe(&cluster, record);
     }
     checkers.finish(&cluster, &mut findings);
     occasions.finish(&trace.records, &mut findings);
-    #[expect(deprecated, reason = "programs of users still read it")]
-    findings.set_coverage(SlotCoverage {
-        unserved: coverage.finish(cluster.now_us()),
-        dual_masters: dual_masters.finish(cluster.now_us()),
-    });
+    findings.dual_masters = dual_masters.finish(cluster.now_us());
     if let Some(words) = why_incomplete(trace, &cluster) {
         findings.unknown(None, cluster.now_us(), &[], words);
     }
@@ -365,14 +338,10 @@ fn misses_tables(trace: &Trace) -> bool {
 }
 
 /// A step that had no effect, or stopped early, did not test what the drill says. So the run is inconclusive.
-fn check_step(
-    cluster: &ClusterModel<'_>,
-    records: &[Record],
-    index: usize,
-    findings: &mut Findings,
-) {
+fn check_step(cluster: &ClusterModel<'_>, trace: &Trace, index: usize, findings: &mut Findings) {
+    let records = &trace.records;
     let record = &records[index];
-    let number = |step| crate::log::hidden_event::StepNumbers::in_log(records).of(step);
+    let number = |step| trace.header.step_numbers.of(step);
     if let Event::FaultBegan { step, targets, .. } = &record.event
         && targets.is_empty()
     {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use redrill_node::{Fact, FailoverKind, SlotChange};
 use serde::{Deserialize, Serialize};
 
-use super::{AnyCheck, Findings, Invariant};
+use super::{Check, Findings, Invariant};
 use crate::judge::exam::Task;
 use crate::log::trace::{Event, Phase, Record};
 
@@ -42,8 +42,8 @@ impl RuleResult {
 impl Findings {
     #[must_use]
     pub fn result(&self, code: Invariant) -> RuleResult {
-        let parts = AnyCheck::ALL.iter().filter(|it| it.invariant() == code);
-        let not_checked = self.all_not_checked().filter(|it| it.code == code).count();
+        let parts = Check::ALL.iter().filter(|it| it.invariant() == code);
+        let not_checked = self.not_checked.iter().filter(|it| it.code == code).count();
         if self.violations.iter().any(|it| it.code == code) {
             RuleResult::Broken
         } else if self.unknowns.iter().any(|it| it.code == Some(code)) {

@@ -71,7 +71,7 @@ impl Checker for ReadsWhenDown {
             });
         } else if let Event::Operation(operation) = &record.event
             && operation.outcome == Outcome::Ok
-            && operation.write.is_none()
+            && operation.write().is_none()
             && let Some(node) = operation.node
             && let Some(now) = cluster.node(node)
             && !now.state_ok

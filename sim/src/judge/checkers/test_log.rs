@@ -6,6 +6,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::log::trace::Access;
 use redrill_node::{
     Engine, EpochChange, Fact, FailCleared, FailoverKind, FailureReport, KeyspaceChange, KnownNode,
     NodeId, ReplicationId, RoleChange, SlotChange, SlotRange, StateReason,
@@ -102,6 +103,7 @@ impl Log {
             converge_within_us: 30_000_000,
             simulation: None,
             not_simulated: Vec::new(),
+            step_numbers: Default::default(),
             // Without these, the logs of tests are shorter.
             evidence: (Evidence::ALL.iter().copied())
                 .filter(|it| {
@@ -674,12 +676,13 @@ impl Log {
             client: 0,
             number: self.operations,
             issued_us: self.at_us - took_ms * 1000,
-            write,
+            access: Access::new(write),
             key,
             slot: 7,
             node: Some(number(node)),
             requests: 1,
             outcome,
+            refusal: None,
         };
         self.operations += 1;
         self.event(Event::Operation(operation))

@@ -2,7 +2,7 @@
 
 use redrill_node::{Fact, MessageKind, Packet, SlotClaim};
 
-use super::AnyCheck;
+use super::Check;
 use super::test_log::{Log, THIRDS, id, number};
 use crate::log::contact::ContactChange;
 use crate::log::evidence::Evidence;
@@ -93,11 +93,10 @@ impl Log {
     }
 
     /// Ends the log a second later, and returns the first violation of a check; empty if there is none.
-    pub(super) fn said(&mut self, check: impl Into<AnyCheck>) -> String {
-        let check = check.into();
+    pub(super) fn said(&mut self, check: Check) -> String {
         let findings = self.later(1000).check();
         let mut violations = findings.violations.iter();
-        let first = violations.find(|violation| findings.check_of(violation) == Some(check));
+        let first = violations.find(|violation| violation.check == check);
         first
             .map(|violation| violation.words.clone())
             .unwrap_or_default()

@@ -79,6 +79,13 @@ impl Files {
     }
 }
 
+impl Template {
+    /// Whether the next pod has the files of the last one.
+    pub const fn keeps_files(&self) -> bool {
+        matches!(Files::on(self.volume), Files::Last)
+    }
+}
+
 impl Storage {
     /// `running` gives the text of a directive, if it is known.
     pub fn read(

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{NodeId, SlotRange, SlotSet};
 
-#[doc(hidden)]
 pub use self::words::no_takeover;
 pub use self::words::{DeadEnd, cannot_start, shortage, unowned};
 use crate::judge::cluster_state::{Obstacle, State};
@@ -93,7 +92,6 @@ fn causes(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<Cause> {
 }
 
 /// The replicas that a running master does not let in, each with that master.
-#[doc(hidden)]
 pub fn refused_replicas(state: &ClusterState) -> impl Iterator<Item = (u16, u16)> {
     let refused = state.running().filter(|(_, node)| node.is_refused);
     refused.filter_map(|(replica, node)| Some((replica, state.find(node.replica_of?)?)))

@@ -100,7 +100,6 @@ pub fn shortage(master: &str, lacks: Shortage) -> DeadEnd {
 }
 
 /// Completes "The master does not run, and".
-#[doc(hidden)]
 pub fn no_takeover(obstacle: &Obstacle, name: impl Fn(usize) -> String) -> String {
     match obstacle {
         Obstacle::NoQuorum(quorum) => format!(

@@ -10,7 +10,6 @@ use super::silences::{Habits, unusual_pauses};
 use super::starts::missing_work;
 use super::{Life, Patterns, Standing};
 use crate::log::attempt::WithoutFaults;
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{Event, Trace};
 
 /// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
@@ -68,7 +67,7 @@ pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
         }
     }
     let silences = Habits::of(trace).silences(&Habits::of(calm));
-    HiddenEvent::add_after_load(trace, silences.into_iter().map(HiddenEvent::Silence));
+    trace.add_after_load(silences.into_iter().map(Event::Silence));
 }
 
 fn standings<'a>(trace: &'a Trace, patterns: &Patterns) -> Vec<Standing<'a>> {

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::trace::{ClientNumber, Event, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
 
@@ -35,12 +34,12 @@ impl OwnEnds {
     }
 
     /// What the log of another run must say about the programs that it has cut short.
-    pub(crate) fn events_for(&self, trace: &Trace) -> Vec<HiddenEvent> {
+    pub(crate) fn events_for(&self, trace: &Trace) -> Vec<Event> {
         let event = |client: ClientNumber| {
             let after_us = *self
                 .0
                 .get(&trace.header.clients[usize::from(client)].name)?;
-            Some(HiddenEvent::EndsByItself { client, after_us })
+            Some(Event::EndsByItself { client, after_us })
         };
         cut_short(trace).filter_map(event).collect()
     }
@@ -57,10 +56,8 @@ pub fn cut_short(trace: &Trace) -> impl Iterator<Item = ClientNumber> {
         (change == ProcessChange::Crashed(CrashKind::Shutdown)).then_some(client)
     });
     ended.filter(move |&client| {
-        let mut hidden = after_load
-            .clone()
-            .filter_map(|record| record.event.hidden());
-        !hidden.any(|event| *event == HiddenEvent::Endless { client })
+        let mut records = after_load.clone();
+        !records.any(|record| record.event == Event::Endless { client })
     })
 }
 
@@ -68,7 +65,7 @@ pub fn cut_short(trace: &Trace) -> impl Iterator<Item = ClientNumber> {
 #[must_use]
 pub fn own_end_us(trace: &Trace, program: ClientNumber) -> Option<u64> {
     trace.records.iter().rev().find_map(|record| {
-        let &HiddenEvent::EndsByItself { client, after_us } = record.event.hidden()? else {
+        let Event::EndsByItself { client, after_us } = record.event else {
             return None;
         };
         (client == program).then_some(after_us)

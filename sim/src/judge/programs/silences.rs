@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use super::comparison::SIGNIFICANT;
 use super::rhythm::{JITTER_US, exceeds};
 use super::routes::{Routes, Usage};
+use crate::log::attempt::Silence;
 use crate::log::attempt::{Attempt, End, Purpose};
-use crate::log::hidden_event::Silence;
 use crate::log::trace::{ClientNumber, Event, Phase, ProcessChange, Record, Trace};
 
 #[derive(Clone, Copy, Default, Debug)]

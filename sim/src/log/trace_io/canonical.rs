@@ -65,11 +65,7 @@ impl Hasher {
                     }
                 }
             }
-            None if matches!(record.event, Event::Logged { .. } | Event::Printed { .. }) => {}
-            None if record
-                .event
-                .hidden()
-                .is_some_and(|event| !event.is_hashed()) => {}
+            None if !record.event.is_hashed() => {}
             None => {
                 self.bytes.0.push(RecordType::Other as u8);
                 self.add(record);
@@ -113,7 +109,7 @@ enum RecordType {
 }
 
 fn operation_words(at_us: u64, operation: &Operation) -> [u64; 6] {
-    let [write, is_write] = optional(operation.write);
+    let [write, is_write] = optional(operation.write());
     let counts = u64::from(operation.client)
         | u64::from(operation.slot) << 16
         | u64::from(operation.requests) << 32

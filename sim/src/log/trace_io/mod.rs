@@ -1,7 +1,7 @@
 //! Reads and writes event logs as NDJSON, and hashes them.
 
 mod canonical;
-mod line;
+mod migrate;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -10,13 +10,7 @@ use std::io::{self, BufRead, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use self::line::Line;
-use crate::log::reads::{self, Reads};
-use crate::log::refusals::Refusals;
-use crate::log::trace::{Event, Evidence, Header, SCHEMA_VERSION, Trace};
-
-/// The last version of the format whose header does not list its evidence.
-const LAST_WITHOUT_EVIDENCE: u32 = 2;
+use crate::log::trace::{Header, SCHEMA_VERSION, StepNumbers, Trace};
 
 /// The hash of an event log. A scenario, seed and world always give the same hash, on any number of
 /// threads and in any build. This is how tests find out that a change altered the simulation.
@@ -63,12 +57,8 @@ crate::scenario::words::debug_as_display!(TraceError);
 /// If `out` fails.
 pub fn write(trace: &Trace, mut out: impl Write) -> io::Result<()> {
     write_line(&trace.header, &mut out)?;
-    let mut reads = Reads::of(trace);
-    let mut refusals = Refusals::of(trace);
-    for line in
-        (trace.records.iter()).filter_map(|record| Line::of(record, &mut reads, &mut refusals))
-    {
-        write_line(&line, &mut out)?;
+    for record in &trace.records {
+        write_line(record, &mut out)?;
     }
     out.flush()
 }
@@ -91,18 +81,13 @@ pub fn read(input: impl BufRead) -> Result<Trace, TraceError> {
             found: version.schema_version,
         });
     }
-    let mut header: Header = lines.parse("header")?;
-    let mut records = Vec::new();
-    let mut all_reads = Vec::new();
-    let mut refusals = Vec::new();
-    while let Some(line) = lines.next::<Line<Event>>("record")? {
-        all_reads.extend(line.read());
-        refusals.extend(line.refusal());
-        records.push(line.into_record());
+    let header: Header = lines.parse("header")?;
+    if header.schema_version < SCHEMA_VERSION {
+        return migrate::read(header, &mut lines);
     }
-    reads::add(all_reads, refusals, &mut records);
-    if header.schema_version <= LAST_WITHOUT_EVIDENCE {
-        header.evidence = Evidence::of_old_log(&header, &records);
+    let mut records = Vec::new();
+    while let Some(record) = lines.next("record")? {
+        records.push(record);
     }
     Ok(Trace { header, records })
 }
@@ -112,9 +97,14 @@ impl TraceHash {
     pub fn of(trace: &Trace) -> Self {
         let mut hasher = canonical::Hasher::default();
         // The hash says what happened. It must not change with what is expected, with a number that we forgot to
-        // raise, or with the list of evidence, which is all that version 3 added.
+        // raise, or with what later versions of the format have added.
         hasher.add(&Header {
-            schema_version: trace.header.schema_version.min(LAST_WITHOUT_EVIDENCE),
+            schema_version: if trace.header.is_from_version_1() {
+                1
+            } else {
+                2
+            },
+            step_numbers: StepNumbers::default(),
             evidence: BTreeSet::new(),
             not_simulated: Vec::new(),
             simulation: None,
@@ -172,6 +162,11 @@ struct Lines<R> {
 
 impl<R: BufRead> Lines<R> {
     fn next<T: DeserializeOwned>(&mut self, wanted: &'static str) -> Result<Option<T>, TraceError> {
+        self.advance()?.then(|| self.parse(wanted)).transpose()
+    }
+
+    /// Reads the next line that is not empty. Returns whether there is one.
+    fn advance(&mut self) -> Result<bool, TraceError> {
         loop {
             self.text.clear();
             let read = self.input.read_line(&mut self.text);
@@ -180,11 +175,11 @@ impl<R: BufRead> Lines<R> {
                 source,
             })? == 0
             {
-                return Ok(None);
+                return Ok(false);
             }
             self.line += 1;
             if !self.text.trim().is_empty() {
-                return self.parse(wanted).map(Some);
+                return Ok(true);
             }
         }
     }
@@ -219,7 +214,10 @@ mod tests {
     use redrill_node::{Engine, Fact, NodeId, ReplicationId, SlotRange, VoteRefusal};
 
     use super::*;
-    use crate::log::trace::{NodeInfo, Operation, Outcome, Phase, Record, StateLoad};
+    use crate::log::trace::{
+        Access, ErrorCode, Event, Evidence, NodeInfo, Operation, Outcome, Phase, Record, Returned,
+        StateLoad,
+    };
 
     fn trace() -> Trace {
         let node = NodeInfo {
@@ -252,6 +250,7 @@ mod tests {
             epoch_ms: 1_700_000_000_000,
             converge_within_us: 5,
             not_simulated: Vec::new(),
+            step_numbers: StepNumbers::default(),
             evidence: [Evidence::Votes].into(),
             simulation: None,
             expected: None,
@@ -266,12 +265,13 @@ mod tests {
             client: 0,
             number: 3,
             issued_us: 17,
-            write: Some(u64::MAX),
+            access: Access::Write(u64::MAX),
             key: 5,
             slot: 9,
             node: None,
             requests: 2,
             outcome: Outcome::Timeout,
+            refusal: None,
         };
         let loaded = StateLoad::Whole {
             current_epoch: 4,
@@ -314,6 +314,57 @@ mod tests {
     fn a_log_reads_back_as_it_was_written() {
         let trace = trace();
         assert_eq!(read(written(&trace).as_bytes()).unwrap(), trace);
+    }
+
+    #[test]
+    fn the_reply_to_an_operation_is_in_its_line() {
+        let read_of = |returned| (Access::Read(returned), None);
+        for ((access, refusal), fields) in [
+            (read_of(Returned::Unknown), r#""write":null,"key""#),
+            (read_of(Returned::NoKey), r#""write":null,"returned":null,"#),
+            (read_of(Returned::Value(4)), r#""write":null,"returned":4,"#),
+            (
+                (Access::Write(4), Some(ErrorCode::Oom)),
+                r#""refusal":"OOM""#,
+            ),
+        ] {
+            let mut trace = trace();
+            let Event::Operation(operation) = &mut trace.records[4].event else {
+                panic!("the sample ends with an operation");
+            };
+            operation.access = access;
+            operation.refusal = refusal;
+            let text = written(&trace);
+            assert!(text.contains(fields), "{text}");
+            assert_eq!(read(text.as_bytes()).unwrap(), trace);
+        }
+    }
+
+    #[test]
+    fn what_version_8_had_in_its_first_records_moves_to_the_header() {
+        let step = |expect| format!(r#"{{"step":0,"line":2,"expect":"{expect}"}}"#);
+        let (one, other) = (step("failover"), step("no-failover"));
+        let old_header =
+            format!(r#""schema-version":8,"expected":{{"steps":[{one},{other}],"limits":[]}}"#);
+        let first_records = r#"
+{"at_us":0,"event":"limit","measure":"repeated-writes","statistic":"max","comparison":"==","bound":0.0,"text":"it","line":3}
+{"at_us":0,"event":"subject","limit":"it","subject":{"clients":"each-program","shard":null}}
+{"at_us":0,"event":"steps","numbers":[1,1,2]}
+"#;
+        let text = written(&trace()).replacen('\n', first_records, 1).replace(
+            &format!(r#""schema-version":{SCHEMA_VERSION}"#),
+            &old_header,
+        );
+        let old = read(text.as_bytes()).unwrap();
+        assert_eq!(old.limits()[0].subject.suffix(), " for each program");
+        assert_eq!(old.header.step_numbers.of(2), 2);
+        let [step] = old.header.expected.as_ref().unwrap().steps[..] else {
+            panic!("{:?}", old.header.expected);
+        };
+        assert_eq!(step.expect, crate::scenario::StepExpectation::Any);
+        assert_eq!(old.records[3..], trace().records);
+        assert_eq!(TraceHash::of(&old), TraceHash::of(&trace()));
+        assert_eq!(read(written(&old).as_bytes()).unwrap(), old);
     }
 
     #[test]
@@ -400,19 +451,20 @@ mod tests {
             client: 1,
             number: 2,
             issued_us: 3,
-            write: None,
+            access: Access::new(None),
             key: 4,
             slot: 5,
             node: None,
             requests: 6,
             outcome: Outcome::Ok,
+            refusal: None,
         };
         let changes: [fn(&mut Operation); 11] = [
             |operation| operation.client = 9,
             |operation| operation.number = 9,
             |operation| operation.issued_us = 9,
-            |operation| operation.write = Some(0),
-            |operation| operation.write = Some(9),
+            |operation| operation.access = Access::Write(0),
+            |operation| operation.access = Access::Write(9),
             |operation| operation.key = 9,
             |operation| operation.slot = 9,
             |operation| operation.node = Some(0),

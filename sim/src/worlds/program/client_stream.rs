@@ -105,14 +105,12 @@ impl ClientStream {
         Self(key)
     }
 
-    #[doc(hidden)]
     #[must_use]
     pub const fn replies(&self) -> Replies {
         Replies(self.0)
     }
 
     /// The reader only passes the bytes on. They count as received when it calls [`Replies::delivered`].
-    #[doc(hidden)]
     #[must_use]
     pub fn relay(&self) -> Replies {
         with_stream(self.0, |stream| stream.is_relayed = true);

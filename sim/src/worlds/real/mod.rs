@@ -226,9 +226,8 @@ pub(crate) fn run(
         let at_us = done.at_us;
         let found = world.inspect(finished.is_healthy).into_iter();
         let records = &mut ended.records;
-        let reads = records.pop_if(|record| record.event.reads().is_some());
         records.extend(found.map(|event| Record { at_us, event }));
-        records.extend(reads.into_iter().chain([done]));
+        records.push(done);
         world.check_failure()?;
     }
     let whole_drill = ended.whole_drill.as_ref().unwrap_or(scenario);

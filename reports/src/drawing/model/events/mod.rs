@@ -6,7 +6,6 @@ mod facts;
 use facts::fact_line;
 use litemap::LiteMap;
 use redrill_node::LogLevel;
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::scenario::words::key_counts;
 use redrill_sim::trace::{
@@ -345,23 +344,8 @@ impl<'a> Reader<'a> {
             },
             Event::Stopped { why } => line(Kind::Remark, why),
             Event::Remark { text } => line(Kind::Remark, text).with(Importance::Low),
-            event => match event.hidden()? {
-                HiddenEvent::Supervised(action) => {
-                    line(Kind::Remark, &action.words).on(action.node)
-                }
-                HiddenEvent::Limit(_)
-                | HiddenEvent::Replies { .. }
-                | HiddenEvent::Delayed { .. }
-                | HiddenEvent::Steps { .. }
-                | HiddenEvent::EndsByItself { .. }
-                | HiddenEvent::Silence(_)
-                | HiddenEvent::Endless { .. }
-                | HiddenEvent::RanWithoutFaults
-                | HiddenEvent::HandedOver { .. }
-                | HiddenEvent::Subject { .. }
-                | HiddenEvent::BusPortBlocked { .. }
-                | HiddenEvent::DatabasesDiffer { .. } => return None,
-            },
+            Event::Supervised(action) => line(Kind::Remark, &action.words).on(action.node),
+            _ => return None,
         })
     }
 

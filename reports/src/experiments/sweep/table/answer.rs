@@ -104,7 +104,10 @@ pub fn forewarning(data: &SweepData) -> Option<String> {
         return Some(wrapped(&format!("note: {text}"), TERMINAL_WIDTH) + &example);
     }
     let recorded_ms = data.recorded_ms?;
-    let limits = data.all_goals().filter(limits_false_failovers);
+    let limits = data
+        .goals
+        .iter()
+        .filter(|goal| limits_false_failovers(goal));
     let needed_ms = limits
         .filter_map(|it| needed_ms(it.bound))
         .reduce(f64::max)?;
@@ -129,7 +132,7 @@ fn basis(sweep: &Sweep) -> String {
     };
     let mut lines = Vec::new();
     if data.has_goals() {
-        let goals: Vec<String> = data.all_goals().map(|goal| goal.text).collect();
+        let goals: Vec<&str> = data.goals.iter().map(|goal| goal.text.as_str()).collect();
         lines.push(format!("Objectives: {}.", goals.join(", ")));
     }
     let advised = sweep.advice.recommended();
@@ -140,7 +143,7 @@ fn basis(sweep: &Sweep) -> String {
             "False failovers with this choice: {} per year.",
             Figures::of(sweep).count(rate)
         );
-        if !data.all_goals().any(|goal| limits_false_failovers(&goal)) {
+        if !data.goals.iter().any(|goal| limits_false_failovers(goal)) {
             line += " No objective limits this rate.";
         }
         lines.push(line);
@@ -186,7 +189,7 @@ impl Page<'_> {
             return format!("Take {}: {}.", self.chosen_words(chosen), self.why(chosen));
         }
         if let Some(preferred) = advice.preferred {
-            let mut goals = data.all_goals().zip(&advice.judged[preferred]);
+            let mut goals = data.goals.iter().zip(&advice.judged[preferred]);
             let missed =
                 goals.find(|(goal, it)| it.estimate.is_some() && !goal.allows_estimate(it));
             let doubt = missed.map(|(goal, _)| format!(" Its estimate misses {}.", goal.text));
@@ -199,7 +202,7 @@ impl Page<'_> {
         if advice.best() == Some(Judgement::Missed) {
             return "None of these configurations meets every objective. Compare what each one costs.".to_owned();
         }
-        let why = match data.all_goals().any(|goal| limits_false_failovers(&goal)) {
+        let why = match data.goals.iter().any(|goal| limits_false_failovers(goal)) {
             true => "This sweep cannot show that false failovers would be rare enough.",
             false => {
                 "No objective limits the rate of false failovers. Add one to --expect, \
@@ -232,7 +235,7 @@ impl Page<'_> {
         let order =
             |one: &&AxisValue, other: &&AxisValue| position(one).total_cmp(&position(other));
         let is_number = fault.values.iter().all(|value| value.position.is_some());
-        let mut goals = self.sweep.data.all_goals();
+        let mut goals = self.sweep.data.goals.iter();
         let can_search = is_number && goals.all(|goal| goal.statistic == GoalStatistic::Max);
         let values = fault.values.iter();
         let ends = values.clone().min_by(order).zip(values.max_by(order));

@@ -13,7 +13,7 @@ mod year;
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{LossCause, Verdict};
-use redrill_sim::scenario::{AnyMeasure, Measure, Unit};
+use redrill_sim::scenario::{Measure, Unit};
 use tiny_sort::stable::sort_by_key;
 
 use self::figures::Figures;
@@ -710,7 +710,7 @@ impl<'a> Page<'a> {
     }
 
     fn goals(&mut self) {
-        let goals: Vec<_> = self.sweep.data.all_goals().collect();
+        let goals: Vec<_> = self.sweep.data.goals.iter().collect();
         if goals.is_empty() {
             return;
         }
@@ -869,7 +869,7 @@ fn difference(color: bool, it: &Difference, unit: Unit) -> String {
     }
 }
 
-fn judgement(color: bool, judged: &Judged, goal: &Goal<AnyMeasure>) -> String {
+fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
     let value = |value| in_unit_of(goal, value);
     if !judged.is_tested {
         return paint(color, YELLOW, "not tested");
@@ -888,7 +888,7 @@ fn judgement(color: bool, judged: &Judged, goal: &Goal<AnyMeasure>) -> String {
     }
 }
 
-fn in_unit_of(goal: &Goal<AnyMeasure>, value: f64) -> String {
+fn in_unit_of(goal: &Goal, value: f64) -> String {
     let (period, days) = goal.period();
     match goal.statistic {
         GoalStatistic::PerDay => match goal.measure.unit() {

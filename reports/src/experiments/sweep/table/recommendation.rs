@@ -1,7 +1,7 @@
 //! The section "Advice": what each configuration costs, and what is still open.
 
 use litemap::LiteMap;
-use redrill_sim::scenario::{AnyMeasure, Per};
+use redrill_sim::scenario::{Measure, Per};
 
 use super::{Page, Role, in_unit_of};
 use crate::experiments::sweep::goal::Judgement;
@@ -27,9 +27,9 @@ pub(super) const PAUSES: [&str; 5] = [
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Lack {
     Record,
-    Values(AnyMeasure),
-    CompleteRuns(AnyMeasure),
-    Events(AnyMeasure),
+    Values(Measure),
+    CompleteRuns(Measure),
+    Events(Measure),
     Distance,
     /// How many in all.
     Seeds(u64),
@@ -100,7 +100,7 @@ impl Page<'_> {
             let what = format!("show less than one false failover per {period}");
             (what, needed_ms(1.0 / days))
         });
-        let aims: Vec<_> = match data.all_goals().any(|goal| limits_false_failovers(&goal)) {
+        let aims: Vec<_> = match data.goals.iter().any(|goal| limits_false_failovers(goal)) {
             true => vec![("meet the objective".to_owned(), record.needed_ms)],
             false => examples.collect(),
         };
@@ -116,7 +116,7 @@ impl Page<'_> {
     /// Whether the record is too short to decide an objective for this configuration.
     fn needs_longer_record(&self, configuration: usize) -> bool {
         let Sweep { data, advice, .. } = self.sweep;
-        let mut goals = data.all_goals().zip(&advice.judged[configuration]);
+        let mut goals = data.goals.iter().zip(&advice.judged[configuration]);
         (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, &goal, it)))
     }
 
@@ -186,7 +186,7 @@ impl Page<'_> {
 
     pub(super) fn objectives(&self, configuration: usize, wanted: Judgement) -> String {
         let Sweep { data, advice, .. } = self.sweep;
-        let goals = data.all_goals().zip(&advice.judged[configuration]);
+        let goals = data.goals.iter().zip(&advice.judged[configuration]);
         let goals = goals.filter(|(_, judged)| judged.judgement == wanted);
         let each = goals.map(|(goal, judged)| {
             let values = self.sweep.statistics_of(configuration, goal.measure);
@@ -216,7 +216,7 @@ impl Page<'_> {
     fn lack(&self, configuration: usize) -> Lack {
         let Sweep { data, advice, .. } = self.sweep;
         let statistics = |measure| self.sweep.statistics_of(configuration, measure);
-        let goals = data.all_goals().zip(&advice.judged[configuration]);
+        let goals = data.goals.iter().zip(&advice.judged[configuration]);
         let mut open = goals.filter(|(_, it)| it.judgement == Judgement::Inconclusive);
         let of_measure = open.find_map(|(goal, judged)| match statistics(goal.measure) {
             None => Some(Lack::Values(goal.measure)),
@@ -239,12 +239,12 @@ impl Page<'_> {
     /// Explains objectives that this drill cannot decide, and how to change it.
     fn missing_data(&mut self) {
         let sweep = self.sweep;
-        let has_no_values = |measure: AnyMeasure| {
+        let has_no_values = |measure: Measure| {
             let mut configurations = 0..sweep.statistics.len();
             measure.per() == Per::Failover
                 && configurations.all(|index| sweep.statistics_of(index, measure).is_none())
         };
-        let goals = sweep.data.all_goals();
+        let goals = sweep.data.goals.iter();
         let is_open = |index: usize| {
             let mut results = sweep.advice.judged.iter();
             results.any(|judged| judged[index].judgement == Judgement::Inconclusive)

@@ -395,7 +395,7 @@ fn with_drifting_masters_a_yearly_rate_is_only_a_range() {
     let mut data = lenient(&[FAST, SLOW]);
     assert_says(data.clone(), &[estimate, "Pareto front: fast"], &[range]);
     let run = &mut data.configurations[0].runs[0];
-    *run.measures.as_mut().unwrap().weather_after_drift_mut() = Some(run.weather_runs.clone());
+    run.measures.as_mut().unwrap().weather_after_drift = Some(run.weather_runs.clone());
     assert_says(data, &[range], &["150 ", "Pareto front: fast"]);
 }
 
@@ -437,7 +437,7 @@ fn with_drifting_masters_the_heat_map_has_ranges() {
         configuration.value_indexes.push(0);
     }
     let run = &mut data.configurations[0].runs[0];
-    *run.measures.as_mut().unwrap().weather_after_drift_mut() = Some(run.weather_runs.clone());
+    run.measures.as_mut().unwrap().weather_after_drift = Some(run.weather_runs.clone());
     let all = charts(&Sweep::new(data), &[], Theme::LIGHT);
     let map = all
         .iter()
@@ -468,7 +468,7 @@ fn an_invariant_that_breaks_only_after_a_drift_counts() {
         ..WeatherRun::new(WeatherRunKind::Long, 1.0)
     };
     let measures = data.configurations[0].runs[0].measures.as_mut().unwrap();
-    *measures.weather_after_drift_mut() = Some(vec![broken]);
+    measures.weather_after_drift = Some(vec![broken]);
     assert_says(data, &["failed a check"], &[]);
 }
 

@@ -11,7 +11,6 @@ use std::cell::LazyCell;
 use redrill_sim::checkers::Findings;
 use redrill_sim::judge::programs::{Fate, Patterns, Standing, cut_short, fates};
 use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Outcome, Trace};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
@@ -104,7 +103,6 @@ impl ProgramResult {
     }
 
     /// The least is shown first.
-    #[doc(hidden)]
     #[must_use]
     pub fn rank(&self) -> impl Ord + use<> {
         (
@@ -328,12 +326,8 @@ impl Program<'_> {
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
         notes.extend(self.flush());
-        let mut hidden = self
-            .trace
-            .records
-            .iter()
-            .filter_map(|record| record.event.hidden());
-        if self.info.must_work && hidden.any(|event| *event == HiddenEvent::RanWithoutFaults) {
+        let mut records = self.trace.records.iter();
+        if self.info.must_work && records.any(|record| record.event == Event::RanWithoutFaults) {
             notes.push(format!("{name} also ran without faults, for a comparison."));
         }
         if *exposure == Exposure::EndedEarly {

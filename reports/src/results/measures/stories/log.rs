@@ -295,5 +295,5 @@ fn is_rare(event: &Event) -> bool {
                 ..
             }
     );
-    is_listed || event.fault().is_some() || event.hidden().is_some()
+    is_listed || event.fault().is_some() || event.supervised().is_some()
 }

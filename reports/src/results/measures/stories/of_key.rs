@@ -100,7 +100,7 @@ fn acknowledged(trace: &Trace, of_steps: &StepWrites, key: u64) -> Vec<usize> {
     let mut indexes: Vec<usize> = of_clients
         .chain(of_steps.checked.iter().copied())
         .filter(|(_, operation)| {
-            operation.key == key && operation.write.is_some() && operation.outcome == Outcome::Ok
+            operation.key == key && operation.write().is_some() && operation.outcome == Outcome::Ok
         })
         .map(|(index, _)| index)
         .collect();

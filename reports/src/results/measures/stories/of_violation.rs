@@ -29,7 +29,6 @@ pub(super) fn tale(log: &Log<'_>, violation: &Violation) -> Tale {
 }
 
 impl Story {
-    #[doc(hidden)]
     #[must_use]
     pub fn of_violation(trace: &Trace, findings: &Findings, violation: &Violation) -> Self {
         let history = History::new(trace, findings);
@@ -38,7 +37,6 @@ impl Story {
     }
 
     /// The indexes of all steps that belong into that story, also if it has no room for them.
-    #[doc(hidden)]
     #[must_use]
     pub fn steps_before(trace: &Trace, violation: &Violation) -> BTreeSet<u16> {
         let scene = Scene::of(trace, violation);

@@ -128,7 +128,6 @@ impl Story {
     }
 
     /// Its lines below the title, for a terminal.
-    #[doc(hidden)]
     #[must_use]
     pub fn body(&self) -> String {
         let events = self.events.iter().map(|event| (event.time(), &event.text));

@@ -1,7 +1,6 @@
 //! What was unusual about the replicas when their master failed. One that was in sync gets no event.
 
 use redrill_node::Fact;
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{Event, Evidence, FaultKind, NodeNumber};
 
 use super::{Log, Moment, StoryEventKind as Kind};
@@ -54,13 +53,14 @@ pub(super) fn lag(
     active.find_map(|(fault, _)| {
         let following = log.history.trace.records[fault.record + 1..].iter();
         let by_us = following
-            .map_while(|record| record.event.hidden())
-            .find_map(|event| {
-                let HiddenEvent::Delayed { from, to, delay_us } = event else {
+            .map_while(|record| {
+                let Event::Delayed { from, to, delay_us } = &record.event else {
                     return None;
                 };
-                (from.contains(&master) && to.contains(&replica)).then_some(*delay_us)
-            })?;
+                Some((from.contains(&master) && to.contains(&replica)).then_some(*delay_us))
+            })
+            .flatten()
+            .next()?;
         let effect = log.of_replica(
             fault.record,
             Kind::Replicas,

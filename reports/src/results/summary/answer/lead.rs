@@ -282,9 +282,7 @@ impl<'a> Assessment<'a> {
                 why.map_or("a run was aborted", String::as_str),
             ));
         }
-        let has_unchecked = self
-            .measures()
-            .any(|run| run.later().unchecked_writes.is_some());
+        let has_unchecked = self.measures().any(|run| run.unchecked_writes.is_some());
         Some(if has_unchecked {
             losses::nothing_of_clients()
         } else if self.result(Invariant::D) == Some(RuleResult::NotTested) {

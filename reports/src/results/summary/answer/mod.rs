@@ -21,7 +21,6 @@ use crate::results::words::rows::Reader;
 use crate::results::words::{self, Names, Said};
 
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Answer {
     /// If the user's code has failed, or the run says nothing about it. The lead tells a program that is stuck.
     pub(crate) program: Option<Said>,
@@ -62,7 +61,6 @@ pub(crate) struct Row {
 
 /// Rows have this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[doc(hidden)]
 pub enum Label {
     Error,
     Why,
@@ -79,7 +77,6 @@ pub enum Label {
 
 /// Who asks for an answer.
 #[derive(Clone, Copy, Default, Debug)]
-#[doc(hidden)]
 pub struct Asker<'a> {
     pub reader: Reader,
     /// `None` for a saved log, and for a drill without a file.
@@ -112,7 +109,6 @@ impl<'a> Shown<'a> {
 }
 
 impl Summary {
-    #[doc(hidden)]
     #[must_use]
     pub fn answer(&self, asker: Asker<'_>) -> Answer {
         let mut answer = self.assessment().answer_about(self.worst_seed(), asker);

@@ -89,7 +89,6 @@ impl<'a> Assessment<'a> {
     }
 
     /// For the warning of a passing test. `None` if the drill has no program.
-    #[doc(hidden)]
     #[must_use]
     pub fn losses_of_programs(&self) -> Option<String> {
         let shown = self

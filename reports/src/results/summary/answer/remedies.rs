@@ -1,6 +1,6 @@
 //! What to do about the cluster. `scenarios/tests/audit/each_remedy.rs` confirms each remedy for its kind of cause.
 
-use redrill_sim::scenario::{AnyMeasure, CrashKind, Unit};
+use redrill_sim::scenario::{CrashKind, Measure, Unit};
 use redrill_sim::trace::NodeNumber;
 
 use super::{Asker, Assessment, Episode, Label, Row, Shown};
@@ -151,10 +151,10 @@ impl Assessment<'_> {
             .iter()
             .filter(|limit| limit.outcome == ExpectationOutcome::Missed);
         let times = [
-            AnyMeasure::WriteGap,
-            AnyMeasure::ReadGap,
-            AnyMeasure::CoverageGap,
-            AnyMeasure::FailoverTime,
+            Measure::WriteGap,
+            Measure::ReadGap,
+            Measure::CoverageGap,
+            Measure::FailoverTime,
         ];
         // If the shard was back in time, the client was slower than the failover.
         let too_slow = missed.clone().find(|limit| {
@@ -169,7 +169,7 @@ impl Assessment<'_> {
             .any(|origin| matches!(origin.fault, Injected::Weather(_) | Injected::Random(_)));
         let is_unwanted = is_weather
             || missed.any(|limit| {
-                [AnyMeasure::Failovers, AnyMeasure::FalseFailovers].contains(&limit.measure)
+                [Measure::Failovers, Measure::FalseFailovers].contains(&limit.measure)
             });
         let has_failed = impact.cause.iter().any(|origin| {
             origin.fault.victims().is_some() || matches!(origin.fault, Injected::Sleep(..))

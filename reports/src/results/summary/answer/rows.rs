@@ -198,7 +198,6 @@ impl Assessment<'_> {
         }
         all.extend(
             run.measures
-                .later()
                 .stale_reads
                 .filter(|count| is_of_workload && *count > 0)
                 .map(rows::stale_reads),

@@ -52,7 +52,6 @@ impl<'a> Assessment<'a> {
     }
 
     /// The longest time in which a program did not use a shard that was back, if that was long or outlasted the drill.
-    #[doc(hidden)]
     #[must_use]
     pub fn stuck_program(&self) -> Option<String> {
         let stuck = self.late_programs().filter(|(late, standstill, _)| {

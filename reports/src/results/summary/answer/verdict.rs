@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
-use redrill_sim::scenario::{AnyMeasure, Statistic};
+use redrill_sim::scenario::{Measure, Statistic};
 use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, Shown};
@@ -153,7 +153,7 @@ impl Assessment<'_> {
         })
     }
 
-    fn of_limit(&self, limit: &EvaluatedExpectation<AnyMeasure>) -> Said {
+    fn of_limit(&self, limit: &EvaluatedExpectation) -> Said {
         if limit.outcome == ExpectationOutcome::NotEnoughData {
             let without_values = limit.measured.is_none().then_some("there are no values");
             let why = limit.why_incomplete.as_deref().or(without_values);
@@ -164,7 +164,7 @@ impl Assessment<'_> {
         }
         let samples = self
             .measures()
-            .filter_map(|run| run.later().limited.get(&limit.text));
+            .filter_map(|run| run.limited.get(&limit.text));
         let highest = samples.max_by(|one, other| one.highest().total_cmp(&other.highest()));
         let subject = highest
             .map(|sample| sample.subject.suffix())

@@ -46,7 +46,7 @@ pub(super) fn all(
     let told = answer.events.iter();
     let told = told.map(|events| Caption::event(us(events.done_ms), paragraph(&events.sentences)));
     let mut all: Vec<Caption> = told.collect();
-    let stories = measures.stories().iter().enumerate().take(MOST);
+    let stories = measures.stories.iter().enumerate().take(MOST);
     let untold = stories.filter(|(index, _)| !answer.stories.contains(index));
     let events = untold.flat_map(|(_, story)| &story.events);
     let events = events.map(|event| Caption::event(us(event.at_ms), event.text.clone()));

@@ -1,6 +1,5 @@
 //! The faults that change neither a process nor the contact between nodes, so that only a mark shows them.
 
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::trace::{Event, FaultEvent, FaultKind, FaultSource, NodeNumber, Phase};
 
 use super::notes::{Note, Notes, Topic};
@@ -17,7 +16,7 @@ pub(super) struct Faults(Vec<Active>);
 impl Faults {
     /// `nodes` is the size of the cluster.
     pub(super) fn observe(&mut self, nodes: usize, event: &Event, notes: &mut Notes) {
-        match (event.fault(), event.hidden(), self.0.last_mut()) {
+        match (event.fault(), event, self.0.last_mut()) {
             (
                 Some(FaultEvent::Began {
                     source,
@@ -43,15 +42,11 @@ impl Faults {
             (Some(FaultEvent::Ended(source)), ..) => {
                 self.0.retain(|active| active.source != source)
             }
-            (None, Some(HiddenEvent::BusPortBlocked { from, to }), Some(block))
-                if from.len() < to.len() =>
-            {
+            (None, Event::BusPortBlocked { from, to }, Some(block)) if from.len() < to.len() => {
                 block.words = "cannot connect to bus ports";
-                block.nodes.clone_from(from);
+                block.nodes = from.to_vec();
             }
-            (None, Some(HiddenEvent::BusPortBlocked { to, .. }), Some(block)) => {
-                block.nodes.clone_from(to)
-            }
+            (None, Event::BusPortBlocked { to, .. }, Some(block)) => block.nodes = to.to_vec(),
             _ if event.begins(Phase::Converge) => self.0.clear(),
             _ => return,
         }

@@ -3,6 +3,7 @@
 //! A change lies between two writes. We show it when an outage begins or ends in that time, or else right after the first write.
 //! So the picture at an event already has its effect. A rare writer shows it late.
 
+use redrill_sim::trace::Access;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -53,7 +54,7 @@ impl Flows {
         for (_, record) in history.trace.ordered_records() {
             let Event::Operation(
                 write @ Operation {
-                    write: Some(_),
+                    access: Access::Write(_),
                     client,
                     issued_us,
                     ..

@@ -73,7 +73,7 @@ pub(super) fn losses<'a>(
     trace: &'a Trace,
     measures: &'a Measures,
 ) -> impl Iterator<Item = Loss<'a>> {
-    measures.stories().iter().filter_map(|story| {
+    measures.stories.iter().filter_map(|story| {
         let end = story
             .events
             .iter()
@@ -301,7 +301,7 @@ fn story_of<'m>(
         .iter()
         .position(|measured| measured.from_ms == from_ms && measured.shard == shard)?;
     measures
-        .stories()
+        .stories
         .iter()
         .find(|story| story.outages.contains(&index))
 }

@@ -132,7 +132,7 @@ impl Piles {
         };
         operation
             .node
-            .filter(|_| operation.write.is_some() && operation.outcome == Outcome::Ok)
+            .filter(|_| operation.write().is_some() && operation.outcome == Outcome::Ok)
     }
 
     fn update(&mut self, model: &ClusterModel<'_>, network: &Network, notes: &mut Notes) {

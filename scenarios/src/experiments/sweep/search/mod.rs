@@ -297,7 +297,7 @@ impl Search {
         let command = self.invocation(set).repeat(key.seed);
         // What a run measures depends on its limits.
         if let Limits::Given(limits) = &self.limits {
-            scenario.set_expectations(&[scenario.all_expectations(), limits.clone()].concat());
+            scenario.expectations.extend(limits.clone());
         }
         let run = run(&scenario, key.seed, self.world);
         let summary = judge(&scenario, key.seed, &|_| (), run, &command, &|_| ())?;

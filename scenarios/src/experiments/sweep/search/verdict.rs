@@ -1,12 +1,12 @@
 //! Decides whether one run of a search has failed.
 
-use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate_all};
+use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome, evaluate};
 use redrill_reports::measures::Measures;
 use redrill_reports::search::Trial;
 use redrill_reports::summary::{Assessment, DrillOutcome, Issue, RunSummary, measured};
 use redrill_reports::sweep::{Goal, GoalStatistic};
 use redrill_sim::scenario::{
-    AnyMeasure, Comparison, Expectation, Per, Scenario, Statistic, StepExpectation,
+    Comparison, Expectation, Measure, Per, Scenario, Statistic, StepExpectation,
 };
 
 use crate::drill::{Diagnostic, InvalidDrill};
@@ -17,14 +17,11 @@ pub(super) enum Limits {
     /// `[expect]`, and the `expect` of the steps.
     OfDrill,
     /// Objectives replace these.
-    Given(Vec<Expectation<AnyMeasure>>),
+    Given(Vec<Expectation>),
 }
 
 impl Limits {
-    pub(super) fn of(
-        goals: &[Goal<AnyMeasure>],
-        scenario: &Scenario,
-    ) -> Result<Self, InvalidDrill> {
+    pub(super) fn of(goals: &[Goal], scenario: &Scenario) -> Result<Self, InvalidDrill> {
         if !goals.is_empty() {
             let limits: Result<_, _> = goals.iter().map(for_one_run).collect();
             return limits.map(Self::Given);
@@ -69,8 +66,8 @@ impl Limits {
         let mut limits = all.iter();
         let is_false_only = limits
             .clone()
-            .any(|limit| limit.measure == AnyMeasure::FalseFailovers)
-            && limits.all(|limit| limit.measure != AnyMeasure::Failovers);
+            .any(|limit| limit.measure == Measure::FalseFailovers)
+            && limits.all(|limit| limit.measure != Measure::Failovers);
         let has_absence = scenario
             .steps
             .iter()
@@ -78,7 +75,7 @@ impl Limits {
         let note = "A stall or a cut that lasts for the node-timeout is a real failure, so its failover does not count as \
                     false. To find where failovers begin, use \"failovers max <= 0\".";
         let mut notes = Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()));
-        let is_of_many = |limit: &&Expectation<AnyMeasure>| {
+        let is_of_many = |limit: &&Expectation| {
             matches!(
                 limit.statistic,
                 Statistic::Mean | Statistic::Median | Statistic::Percentile(_)
@@ -94,9 +91,9 @@ impl Limits {
         notes
     }
 
-    fn limits(&self, scenario: &Scenario) -> Vec<Expectation<AnyMeasure>> {
+    fn limits(&self, scenario: &Scenario) -> Vec<Expectation> {
         match self {
-            Self::OfDrill => scenario.all_expectations(),
+            Self::OfDrill => scenario.expectations.clone(),
             Self::Given(limits) => limits.clone(),
         }
     }
@@ -104,11 +101,10 @@ impl Limits {
     pub(super) fn judge(&self, scenario: &Scenario, run: &RunSummary) -> Trial {
         let limits = self.limits(scenario);
         let evaluated = run.measures.iter().flat_map(|measures| {
-            let evaluated = evaluate_all(&limits, &[measures]).into_iter().zip(&limits);
+            let evaluated = evaluate(&limits, &[measures]).into_iter().zip(&limits);
             evaluated.filter(|(result, limit)| !had_no_occasion(limit, result, measures))
         });
-        let evaluated: Vec<EvaluatedExpectation<AnyMeasure>> =
-            evaluated.map(|(result, _)| result).collect();
+        let evaluated: Vec<EvaluatedExpectation> = evaluated.map(|(result, _)| result).collect();
         let unmet = evaluated
             .iter()
             .filter(|result| result.outcome != ExpectationOutcome::Met);
@@ -142,7 +138,7 @@ impl Limits {
     }
 }
 
-fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, InvalidDrill> {
+fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
     let statistic = match goal.statistic {
         GoalStatistic::Max => Statistic::Max,
         GoalStatistic::Quantile(share) => Statistic::Percentile(share * 100.0),
@@ -158,6 +154,7 @@ fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, Inval
     };
     Ok(Expectation {
         measure: goal.measure,
+        subject: Default::default(),
         statistic,
         comparison: goal.comparison,
         bound: goal.bound,
@@ -168,13 +165,9 @@ fn for_one_run(goal: &Goal<AnyMeasure>) -> Result<Expectation<AnyMeasure>, Inval
 
 /// A search passes through outages that are too short for a failover. Unlike in a drill, they meet any limit for its time.
 /// Gaps are judged as in any run.
-fn had_no_occasion(
-    limit: &Expectation<AnyMeasure>,
-    result: &EvaluatedExpectation<AnyMeasure>,
-    run: &Measures,
-) -> bool {
+fn had_no_occasion(limit: &Expectation, result: &EvaluatedExpectation, run: &Measures) -> bool {
     let is_upper = matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual);
-    let is_gap = [AnyMeasure::WriteGap, AnyMeasure::ReadGap].contains(&limit.measure);
+    let is_gap = [Measure::WriteGap, Measure::ReadGap].contains(&limit.measure);
     let is_empty =
         result.samples == 0 && result.why_incomplete.is_none() && run.failovers.is_empty();
     is_upper && limit.measure.per() != Per::Run && is_empty && !is_gap
@@ -206,9 +199,5 @@ fn why(issue: Issue<'_>, run: &RunSummary) -> String {
 }
 
 fn of_step(index: u16, expected: StepExpectation) -> String {
-    let failover = match expected {
-        StepExpectation::Failover => "a failover",
-        StepExpectation::NoFailover => "no failover",
-    };
-    format!("step {} expects {failover}", index + 1)
+    format!("step {} expects {}", index + 1, expected.words())
 }

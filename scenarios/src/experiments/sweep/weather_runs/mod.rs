@@ -288,7 +288,7 @@ impl Risks {
     fn disturbed(&self, scenario: &Scenario, chosen: &[Chosen]) -> Scenario {
         let mut scenario = scenario.clone();
         scenario.steps.clear();
-        scenario.set_expectations(&[]);
+        scenario.expectations.clear();
         let mut extra = Extra {
             faults: Vec::new(),
             starts_us: warm_up_us(&scenario),
@@ -341,6 +341,7 @@ fn delay_load(scenario: &mut Scenario, faults: &[WeatherFault]) {
         optional: true,
         while_forming: false,
         line: 0,
+        number: None,
     });
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use redrill_node::{Fact, FailoverKind, NodeId, RoleChange, SlotChange, SlotSet};
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
 use redrill_sim::succession::CRON_US;
@@ -165,11 +164,10 @@ pub(super) fn follows_master_with_old_id(scene: &Scene<'_>) -> bool {
 }
 
 pub(super) fn has_other_databases(scene: &Scene<'_>) -> bool {
-    let mut events = scene
-        .before
-        .iter()
-        .filter_map(|record| record.event.hidden());
-    events.any(|event| matches!(event, HiddenEvent::DatabasesDiffer { replica } if scene.violation.nodes.first() == Some(replica)))
+    let nodes = &scene.violation.nodes;
+    scene.before.iter().any(|record| {
+        matches!(&record.event, Event::DatabasesDiffer { replica } if nodes.first() == Some(replica))
+    })
 }
 
 /// Whether a node has sent a MEET to the address of each newcomer, only because the old id had no connection to it.

@@ -1,7 +1,7 @@
 //! For each known bug that a real run can show: the servers that have it, its symptoms, and its evidence.
 
 use redrill_node::{Bug, Engine};
-use redrill_sim::checkers::AnyCheck;
+use redrill_sim::checkers::Check;
 use redrill_sim::exam::Task;
 use redrill_sim::log::defect::DefectKind;
 
@@ -39,7 +39,7 @@ enum Symptom {
     Damaged(Damage),
     Slow(Task),
     Loss(Occasion),
-    Broken(AnyCheck),
+    Broken(Check),
 }
 
 impl Sign {
@@ -294,7 +294,7 @@ pub(super) const SIGNS: &[Sign] = &[
         servers: Servers::Redis,
         symptoms: &[
             Symptom::Loss(Occasion::SlotMove),
-            Symptom::Broken(AnyCheck::SameKeys),
+            Symptom::Broken(Check::SameKeys),
         ],
         has_evidence: |scene| scene.logged_by_a_party(Clue::ImportRefusedWrite),
     },
@@ -316,7 +316,7 @@ pub(super) const SIGNS: &[Sign] = &[
             words: "A master that is replaced during a slow script keeps the writes of that script as a replica.",
         },
         servers: Servers::All,
-        symptoms: &[Symptom::Broken(AnyCheck::SameKeys)],
+        symptoms: &[Symptom::Broken(Check::SameKeys)],
         has_evidence: evidence::was_replaced_during_script,
     },
     Sign {
@@ -325,7 +325,7 @@ pub(super) const SIGNS: &[Sign] = &[
             words: "After an import of keys from another database, a replica applies the writes of its master to that database.",
         },
         servers: Servers::Valkey,
-        symptoms: &[Symptom::Broken(AnyCheck::SameKeys)],
+        symptoms: &[Symptom::Broken(Check::SameKeys)],
         has_evidence: |scene| {
             evidence::has_other_databases(scene) && scene.logged_by_a_party(Clue::ImportBegan)
         },
@@ -337,8 +337,8 @@ pub(super) const SIGNS: &[Sign] = &[
         },
         servers: Servers::Valkey,
         symptoms: &[
-            Symptom::Broken(AnyCheck::Lineage),
-            Symptom::Broken(AnyCheck::SameKeys),
+            Symptom::Broken(Check::Lineage),
+            Symptom::Broken(Check::SameKeys),
         ],
         has_evidence: evidence::follows_master_with_old_id,
     },
@@ -351,7 +351,7 @@ pub(super) const SIGNS: &[Sign] = &[
         servers: Servers::Valkey,
         symptoms: &[
             Symptom::Damaged(Damage::OutOfSync),
-            Symptom::Broken(AnyCheck::Recovery),
+            Symptom::Broken(Check::Recovery),
         ],
         has_evidence: evidence::cannot_save_for_dual_channel,
     },
@@ -386,37 +386,37 @@ pub(super) const SIGNS: &[Sign] = &[
     // -- rules of the protocol
     Sign::of(
         Bug::QuorumOfOne,
-        &[Symptom::Broken(AnyCheck::FailQuorum)],
+        &[Symptom::Broken(Check::FailQuorum)],
         evidence::has_not_counted_masters,
     ),
     Sign::of(
         Bug::GivesBackMovedSlot,
-        &[Symptom::Broken(AnyCheck::SlotMove)],
+        &[Symptom::Broken(Check::SlotMove)],
         evidence::has_just_got_slot,
     ),
     Sign::of(
         Bug::LoserWaits,
-        &[Symptom::Broken(AnyCheck::SlotMove)],
+        &[Symptom::Broken(Check::SlotMove)],
         evidence::was_outbid,
     ),
     Sign::of(
         Bug::LowersSuccessorEpoch,
-        &[Symptom::Broken(AnyCheck::SlotMove)],
+        &[Symptom::Broken(Check::SlotMove)],
         evidence::has_lowered_new_owner,
     ),
     Sign::of(
         Bug::MeetsUnheardNodes,
-        &[Symptom::Broken(AnyCheck::Invitation)],
+        &[Symptom::Broken(Check::Invitation)],
         evidence::was_called_unheard,
     ),
     Sign::of(
         Bug::VotesBeforeSaving,
-        &[Symptom::Broken(AnyCheck::VoteIsSaved)],
+        &[Symptom::Broken(Check::VoteIsSaved)],
         evidence::ended_while_voting,
     ),
     Sign::of(
         Bug::VotesBeforeSaving,
-        &[Symptom::Broken(AnyCheck::EpochIsSaved)],
+        &[Symptom::Broken(Check::EpochIsSaved)],
         evidence::ended_while_asking,
     ),
 ];

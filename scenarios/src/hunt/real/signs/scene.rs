@@ -19,11 +19,10 @@ pub(super) struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// `None` for a check that is newer than release 0.5. No known bug breaks one.
     pub(super) fn of(violation: &'a Violation, trace: &'a Trace) -> Option<Self> {
         Some(Self {
             violation,
-            identity: Identity::of(violation.check?.open(), violation, trace)?,
+            identity: Identity::of(violation.check, violation, trace)?,
             trace,
             before: trace.records.get(..=*violation.evidence.last()?)?,
         })

@@ -5,7 +5,6 @@ use redrill_sim::WorldKind;
 use redrill_sim::checkers::{Check, Invariant, check};
 use redrill_sim::exam::{Examined, Task};
 use redrill_sim::log::defect::DefectKind;
-use redrill_sim::log::hidden_event::HiddenEvent;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::state::NodeState;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
@@ -86,7 +85,7 @@ fn named_after(
     trace.records = events.into_iter().map(record).collect();
     let violation = Violation {
         code: Invariant::S,
-        check: Some(check),
+        check,
         at_us: trace.records.last().unwrap().at_us,
         nodes: vec![3],
         words: String::new(),
@@ -555,7 +554,7 @@ fn other_data_after_an_import_are_known_only_if_the_databases_differ() {
         3,
         "New slot import job created: {name: 5d, operation: import}",
     );
-    let differ = |replica| Event::from(HiddenEvent::DatabasesDiffer { replica });
+    let differ = |replica| Event::DatabasesDiffer { replica };
     let after =
         |events: &[Event]| named_after("valkey-9.1", Check::SameKeys, (0..).zip(events.to_vec()));
     assert_eq!(

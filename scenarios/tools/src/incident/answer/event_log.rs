@@ -10,8 +10,8 @@ use redrill_reports::measures::{Measures, ShardOutage};
 use redrill_sim::checkers::Findings;
 use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::{
-    Event, Header, LIVE_WORLD, NodeInfo, NodeNumber, Phase, ProcessChange, Record, Trace,
-    VERSION_WITHOUT_PROGRAMS,
+    Event, Header, LIVE_WORLD, NodeInfo, NodeNumber, Phase, ProcessChange, Record, SCHEMA_VERSION,
+    Trace,
 };
 
 use crate::incident::timeline::analysis::Analysis;
@@ -65,7 +65,8 @@ impl Analysis {
             .map(info)
             .collect();
         let header = Header {
-            schema_version: VERSION_WITHOUT_PROGRAMS,
+            step_numbers: Default::default(),
+            schema_version: SCHEMA_VERSION,
             drill: "incident".to_owned(),
             question: None,
             seed: 0,

@@ -32,7 +32,6 @@ impl Logs {
     }
 
     /// Adds the words in the reply of a running node to `SLOWLOG GET`.
-    #[doc(hidden)]
     pub fn add_slowlog(&mut self, server: SocketAddr, words: &[String]) {
         let words = Vec::from_iter(words.iter().map(String::as_str));
         let commands = slowlog::in_words(server.into(), &words);
@@ -40,7 +39,6 @@ impl Logs {
     }
 
     /// The indexes of the files that have a reply to `SLOWLOG GET`.
-    #[doc(hidden)]
     #[must_use]
     pub fn slowlogs(&self) -> &[usize] {
         &self.input.slowlogs

@@ -226,7 +226,6 @@ impl<'t> ClusterModel<'t> {
     }
 
     /// See [`crate::state::NodeState::is_outside`].
-    #[doc(hidden)]
     #[must_use]
     pub fn is_outside(&self, node: NodeNumber) -> bool {
         self.membership.outside.contains(&node)

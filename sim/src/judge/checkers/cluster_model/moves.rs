@@ -19,7 +19,6 @@ pub(in crate::judge::checkers) struct Moves {
 impl ClusterModel<'_> {
     /// The other nodes that may have had the address which a node gets. If a node announces a host name, the log lacks its
     /// first address.
-    #[doc(hidden)]
     #[must_use]
     pub fn displaced_by(&self, node: NodeNumber, address: &str) -> Vec<NodeNumber> {
         let first = || (0..).zip(&self.header.nodes);

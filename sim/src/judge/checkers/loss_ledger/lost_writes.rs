@@ -42,7 +42,9 @@ impl LedgerBuilder {
         index: usize,
         at_us: u64,
     ) {
-        let Some(write) = operation.write else { return };
+        let Some(write) = operation.write() else {
+            return;
+        };
         self.writes.push(Write {
             key: operation.key,
             issued_us: operation.issued_us,

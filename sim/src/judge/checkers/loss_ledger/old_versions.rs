@@ -27,8 +27,8 @@ struct Position {
 }
 
 impl OldVersions {
-    pub(in crate::judge::checkers) const fn are_needed(header: &Header) -> bool {
-        header.schema_version == 1
+    pub(in crate::judge::checkers) fn are_needed(header: &Header) -> bool {
+        header.is_from_version_1()
     }
 
     /// A node executed a write. Returns the version after it.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::log::trace::Access;
 use redrill_node::formats::resp::split_args;
 use redrill_node::{Fact, Word, key_digest, key_of_command, key_slot};
 
@@ -95,12 +96,13 @@ fn typed(record: &Record) -> Option<Typed> {
             client: LostWrite::OPERATOR,
             number: 0,
             issued_us: record.at_us.saturating_sub(ANSWERED_WITHIN_US),
-            write: Some(digest_of_write(&words)),
+            access: Access::Write(digest_of_write(&words)),
             key: key_digest(key),
             slot: key_slot(key),
             node: Some(*node),
             requests: 1,
             outcome: Outcome::Ok,
+            refusal: None,
         },
         is_answered: !failed,
         is_plain_set: name == b"SET" && words.len() == 3 && !has_spare_keys(command),
@@ -122,6 +124,6 @@ fn executions(earlier: &[Record], operation: Operation) -> impl Iterator<Item = 
         else {
             return None;
         };
-        (Some(node) == operation.node && Some(write) == operation.write).then_some(index)
+        (Some(node) == operation.node && Some(write) == operation.write()).then_some(index)
     })
 }

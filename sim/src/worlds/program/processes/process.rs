@@ -7,7 +7,6 @@ use std::path::Path;
 use redrill_process::{Ended, Launch};
 use redrill_tracer::{Stuck, Tracer};
 
-use crate::log::hidden_event::HiddenEvent;
 use crate::log::messages::Messages;
 use crate::log::output::{Excerpt, SEARCHED_LINES, last_lines};
 use crate::log::recorder::Recorder;
@@ -139,7 +138,7 @@ impl<'a> Process<'a> {
         self.unread.drain(..end);
         if is_last {
             if let Some(json) = self.messages.value.take() {
-                recorder.record(now_us, HiddenEvent::HandedOver { client, json }.into());
+                recorder.record(now_us, Event::HandedOver { client, json });
             }
             // The error is at the end, however much came before.
             let left_out = self.lines.saturating_sub(MOST_LINES);
