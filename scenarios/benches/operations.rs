@@ -8,9 +8,10 @@
 )]
 
 use divan::Bencher;
-use redrill::sim::checkers::check;
-use redrill::sim::{Run, WorldKind, run};
-use redrill::{BenchDrill, Drill};
+use redrill::Drill;
+use redrill::internal::BenchDrill;
+use redrill_sim::checkers::check;
+use redrill_sim::{Run, WorldKind, run};
 
 fn main() {
     divan::main();

@@ -1,10 +1,10 @@
 //! Services, reused addresses, and addresses that nodes announce.
 
-use redrill::reports::summary::Summary;
-use redrill::sim::WorldKind;
-use redrill::sim::checkers::check;
-use redrill::sim::trace::{Event, Outcome, Trace};
 use redrill::{Cluster, Drill};
+use redrill_reports::summary::Summary;
+use redrill_sim::WorldKind;
+use redrill_sim::checkers::check;
+use redrill_sim::trace::{Event, Outcome, Trace};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Duration, sleep, timeout};
 
@@ -27,7 +27,7 @@ fn drill(seconds: u32, lines: &[&str]) -> Drill {
 }
 
 fn log(drill: &Drill, world: WorldKind) -> Trace {
-    redrill::sim::run(drill.scenario(), 0, world).unwrap().trace
+    redrill_sim::run(drill.scenario(), 0, world).unwrap().trace
 }
 
 fn summary(drill: &Drill) -> Summary {
@@ -178,7 +178,7 @@ fn a_step_is_missed_if_the_address_that_it_wants_is_in_use() {
     assert_eq!(new_addresses(&trace), ["127.254.0.3:7003"]);
     assert_eq!(
         check(&trace).verdict(),
-        redrill::sim::checkers::Verdict::Unknown
+        redrill_sim::checkers::Verdict::Unknown
     );
 }
 
@@ -233,9 +233,7 @@ fn a_wrong_announcement_is_why_the_replica_is_not_in_sync() {
         let step = format!(
             "step = [{{ at = '1s', on = 'm1', run = 'CONFIG SET cluster-announce-ip {ip}' }}]"
         );
-        summary(&drill(4, &[&step]).without_repairs())
-            .explanations
-            .join(" ")
+        summary(&drill(4, &[&step])).explanations.join(" ")
     };
     let wrong = said("203.0.113.7");
     let cause =

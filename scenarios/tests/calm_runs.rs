@@ -1,7 +1,7 @@
 //! Limits in runs that have no value for them.
 
 use redrill::Drill;
-use redrill::reports::summary::DrillOutcome::{self, Inconclusive, Pass};
+use redrill_reports::summary::DrillOutcome::{self, Inconclusive, Pass};
 
 const DEAD_REPLICA: &str = "step = [{ at = '1s', crash = 'r1' }]";
 

@@ -1,21 +1,17 @@
 //! What nodes, clients and the operator send each other arrives as on real servers, in both worlds.
 
 use redrill::Drill;
-use redrill::sim::WorldKind;
-use redrill::sim::checkers::{Verdict, check};
-use redrill::sim::trace::{Event, Outcome, Record, Trace};
 use redrill_node::Fact;
+use redrill_sim::WorldKind;
+use redrill_sim::checkers::{Verdict, check};
+use redrill_sim::trace::{Event, Outcome, Record, Trace};
 
 /// The event logs of a drill with one client that writes to m1.
 fn in_both_worlds(text: &str) -> impl Iterator<Item = Trace> {
     let start = "config.cluster-node-timeout = 2000\nworkload.writes = 1.0\nworkload.keys = 'uniform(10)'\n\
                  workload.clients = { count = 1, rate = '50/s', slots-of = 'm1' }";
     let drill = Drill::parse(&format!("{start}\n{text}")).unwrap();
-    let run = move |world: &WorldKind| {
-        redrill::sim::run(drill.scenario(), 0, *world)
-            .unwrap()
-            .trace
-    };
+    let run = move |world: &WorldKind| redrill_sim::run(drill.scenario(), 0, *world).unwrap().trace;
     [WorldKind::Event, WorldKind::Turmoil].iter().map(run)
 }
 
@@ -83,7 +79,7 @@ fn a_client_that_is_far_away_gets_a_new_connection_although_its_retries_time_out
         );
         let drill = Drill::parse(&drill).unwrap();
         for seed in 0..3 {
-            let run = redrill::sim::run(drill.scenario(), seed, WorldKind::Event);
+            let run = redrill_sim::run(drill.scenario(), seed, WorldKind::Event);
             let trace = run.unwrap().trace;
             let failed = trace.records.iter().filter(
                 |it| matches!(&it.event, Event::Operation(it) if it.outcome != Outcome::Ok),
@@ -103,7 +99,7 @@ fn a_connection_that_is_opened_to_an_old_address_does_not_reach_the_node() {
                  step = [{ at = '1s', crash = 'r1', restart-after = '690ms', address = 'new' }, \
                          { at = '1s', crash = 'm1', restart-after = '700ms', address = 'new' }]";
     let drill = Drill::parse(drill).unwrap();
-    let run = redrill::sim::run(drill.scenario(), 0, WorldKind::Event);
+    let run = redrill_sim::run(drill.scenario(), 0, WorldKind::Event);
     let records = run.unwrap().trace.records;
     let is_move = |it: &&Record| matches!(it.event, Event::AddressChanged { .. });
     let moved_us = records.iter().find(is_move).unwrap().at_us;
@@ -132,7 +128,7 @@ fn wait_takes_longer_from_valkey_8_1_on() {
     for world in [WorldKind::Event, WorldKind::Turmoil] {
         let [old_us, new_us] = ["valkey-8.0", "valkey-8.1"].map(|engine| {
             let drill = Drill::parse(&format!("engine = '{engine}'\n{drill}")).unwrap();
-            let all = latencies_us(&redrill::sim::run(drill.scenario(), 0, world).unwrap().trace);
+            let all = latencies_us(&redrill_sim::run(drill.scenario(), 0, world).unwrap().trace);
             all[all.len() - 1]
         });
         assert!(

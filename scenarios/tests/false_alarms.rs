@@ -1,10 +1,10 @@
 //! Ordinary clusters break no invariant.
 
 use redrill::Drill;
-use redrill::reports::measures::Measures;
-use redrill::sim::WorldKind;
-use redrill::sim::checkers::ClusterModel;
-use redrill::sim::trace::Event;
+use redrill_reports::measures::Measures;
+use redrill_sim::WorldKind;
+use redrill_sim::checkers::ClusterModel;
+use redrill_sim::trace::Event;
 
 const CACHE: &str = r#"
 duration = "10s"
@@ -144,7 +144,7 @@ fn the_log_and_the_state_agree_on_which_spares_are_outside() {
             steps[..count].join(", ")
         );
         let drill = Drill::parse(&text).unwrap();
-        let trace = redrill::sim::run(drill.scenario(), 0, WorldKind::Event)
+        let trace = redrill_sim::run(drill.scenario(), 0, WorldKind::Event)
             .unwrap()
             .trace;
         let mut model = ClusterModel::new(&trace.header);

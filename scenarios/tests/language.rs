@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use redrill::TextStyle;
+use redrill::internal::TextStyle;
 
 const STYLE: TextStyle = TextStyle {
     color: false,
@@ -29,10 +29,10 @@ fn stem(path: &Path) -> String {
 fn load_text(
     path: &Path,
     overrides: &[&str],
-) -> Result<redrill::ParsedDrill, redrill::InvalidDrill> {
+) -> Result<redrill::internal::ParsedDrill, redrill::InvalidDrill> {
     let text = fs::read_to_string(path).unwrap();
     let overrides: Vec<String> = overrides.iter().map(|&text| text.to_owned()).collect();
-    redrill::parse(
+    redrill::internal::parse(
         &format!("{}.toml", stem(path)),
         &stem(path),
         &text,
@@ -42,7 +42,7 @@ fn load_text(
 
 /// The errors of a drill, or its warnings if it is valid.
 fn diagnostics(text: &str) -> String {
-    match redrill::parse("drill.toml", "drill", text, &[]) {
+    match redrill::internal::parse("drill.toml", "drill", text, &[]) {
         Ok(loaded) => {
             let warnings = loaded.warnings.iter().map(|warning| warning.render(STYLE));
             warnings.collect()
@@ -82,7 +82,7 @@ fn library_drills_load_without_warnings() {
         let warnings: Vec<&str> = loaded
             .warnings
             .iter()
-            .map(redrill::Diagnostic::message)
+            .map(redrill::internal::Diagnostic::message)
             .collect();
         match name.as_str() {
             // These drills need the layout that causes the warnings.
@@ -127,7 +127,7 @@ fn an_expectation_that_cannot_be_met_causes_a_warning() {
         let text = format!(
             "[config]\ncluster-node-timeout = 5000\n[expect]\n{line}\n[[step]]\nat = '1s'\ncrash = 'm1'"
         );
-        let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
+        let loaded = redrill::internal::parse("drill.toml", "drill", &text, &[]).unwrap();
         let warnings = loaded.warnings.iter().map(|warning| warning.render(STYLE));
         warnings.collect::<String>()
     };
@@ -145,7 +145,7 @@ fn a_failover_that_only_valkey_9_can_do_in_time_causes_no_warning_there() {
         let text = format!(
             "engine = '{engine}'\nconfig.cluster-node-timeout = 500\nexpect.failover-time = 'min < 950ms'\nstep = [{{ at = '1s', crash = 'm1' }}]"
         );
-        let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
+        let loaded = redrill::internal::parse("drill.toml", "drill", &text, &[]).unwrap();
         loaded.warnings.len()
     };
     assert_eq!((warnings("valkey-8.1"), warnings("valkey-9.1")), (1, 0));
@@ -175,7 +175,7 @@ fn a_coverage_gap_cannot_be_shorter_than_the_failover_of_a_stopped_master() {
             "duration = \"60s\"\n[config]\ncluster-node-timeout = 5000\nappendonly = \"yes\"\n\
              [[step]]\nat = \"10s\"\n{step}\n[expect]\ncoverage-gap = \"max < 2s\"\n"
         );
-        let loaded = redrill::parse("drill.toml", "drill", &text, &[]).unwrap();
+        let loaded = redrill::internal::parse("drill.toml", "drill", &text, &[]).unwrap();
         loaded.warnings.len()
     };
     assert_eq!(warnings("crash = \"m1\""), 1);
@@ -207,7 +207,7 @@ fn a_recording_must_fit_the_drill() {
         .map(check)
         .join("\n")
     );
-    let alone = redrill::parse(
+    let alone = redrill::internal::parse(
         "drill.toml",
         "drill",
         "[weather]\ntrace-start = \"1s\"",
@@ -243,7 +243,7 @@ fn weather_becomes_the_expected_scenario() {
     insta::assert_snapshot!(redrill::Drill::parse(&text).unwrap().describe());
     let other = load_text(&path, &["weather.pause.1.rate=12/h"]).unwrap();
     let every_us =
-        |loaded: &redrill::ParsedDrill| loaded.scenario.weather.pauses[0].every.mean_us();
+        |loaded: &redrill::internal::ParsedDrill| loaded.scenario.weather.pauses[0].every.mean_us();
     assert_eq!(every_us(&loaded), 2.0 * every_us(&other));
 }
 
@@ -256,7 +256,7 @@ fn quotation_marks_of_office_programs_are_named() {
 }
 
 fn load_text_error(text: &str) -> String {
-    redrill::parse("drill.toml", "drill", text, &[])
+    redrill::internal::parse("drill.toml", "drill", text, &[])
         .unwrap_err()
         .render(STYLE)
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use redrill::Drill;
-use redrill::sim::limits::{
+use redrill_sim::limits::{
     CLIENTS, EXPECTATIONS, Limit, NAME_BYTES, NODES, OPERATIONS, OVERRIDES, RUNS, STEPS,
     WEATHER_ENTRIES, ZONES,
 };

@@ -2,7 +2,7 @@
 
 use rayon::prelude::*;
 use redrill::Drill;
-use redrill::reports::summary::Summary;
+use redrill_reports::summary::Summary;
 
 const ZONE_IS_CUT_OFF: &str = "cluster.zones = ['a', 'b', 'c']; [[step]]; at = '5s'; partition = ['zone:a', 'rest']; for = '30s'";
 const SWITCH: &str = "[[step]]; at = '1s'; run = 'CLUSTER FAILOVER'; on = 'r2'";
@@ -11,7 +11,7 @@ const SWITCH: &str = "[[step]]; at = '1s'; run = 'CLUSTER FAILOVER'; on = 'r2'";
 fn drill(text: &str) -> Drill {
     let text = format!("config.cluster-node-timeout = 5000; {text}").replace("; ", "\n");
     println!("redrill run --seed 1, with this drill:\n{text}");
-    Drill::parse(&text).unwrap().without_repairs().seed(1)
+    Drill::parse(&text).unwrap().seed(1)
 }
 
 fn run(text: &str) -> Summary {

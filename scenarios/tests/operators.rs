@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redrill::reports::summary::RunSummary;
-use redrill::sim::WorldKind;
 use redrill::{Drill, Reply};
+use redrill_reports::summary::RunSummary;
+use redrill_sim::WorldKind;
 
 /// Runs steps that are separated by `|`, with their keys separated by `;`.
 fn run_in(world: WorldKind, config: &str, steps: &str) -> RunSummary {

@@ -1,8 +1,9 @@
 //! A drill on the cluster of another one, and steps for one node after another.
 
-use redrill::sim::scenario::{Measure, Trigger, Unit};
+use redrill::internal::TextStyle;
 use redrill::sweep::{Options, Sweep};
-use redrill::{Drill, InvalidDrill, LIBRARY, RealServers, TextStyle};
+use redrill::{Drill, InvalidDrill, LIBRARY, RealServers};
+use redrill_sim::scenario::{Measure, Trigger, Unit};
 
 const OTHER: &str = r#"
 engine = "valkey-8.1"
@@ -189,7 +190,7 @@ fn a_sweep_also_tries_the_node_timeout_of_the_cluster() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, OTHER).unwrap();
     let options = Options {
-        set: vec![redrill::on_cluster(file.path())],
+        set: vec![redrill::internal::on_cluster(file.path())],
         ..Options::default()
     };
     let sweep = Sweep::from_file("tune-lan", &options).unwrap();

@@ -1,8 +1,8 @@
 //! Small drills whose outages and verdicts are known. The audit tries many more of each kind.
 
 use redrill::Drill;
-use redrill::reports::measures::Measures;
-use redrill::reports::summary::Summary;
+use redrill_reports::measures::Measures;
+use redrill_reports::summary::Summary;
 
 /// Runs 30 s with a node-timeout of 2 s. A semicolon ends a line.
 fn run(settings: &str, steps: &[&str]) -> Summary {
@@ -14,7 +14,7 @@ fn run(settings: &str, steps: &[&str]) -> Summary {
     )
     .replace("; ", "\n");
     println!("redrill run, with this drill:\n{text}");
-    let drill = Drill::parse(&text).unwrap().without_repairs().seed(0);
+    let drill = Drill::parse(&text).unwrap().seed(0);
     drill.simulate(&|_| ()).unwrap().summary
 }
 

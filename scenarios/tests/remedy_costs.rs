@@ -9,7 +9,7 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use redrill::Drill;
-use redrill::reports::remedies::{Harm, Remedy};
+use redrill_reports::remedies::{Harm, Remedy};
 use redrill_testing::Generated;
 
 const REMEDIES: Generated<'_> = Generated {
@@ -74,7 +74,7 @@ fn draw(seed: u64, factor: f64) -> String {
 }
 
 fn lost(text: &str, changes: &[String], seeds: Range<u64>) -> f64 {
-    let drill = Drill::parse(text).unwrap().seeds(seeds).without_repairs();
+    let drill = Drill::parse(text).unwrap().seeds(seeds);
     // The search pins the duration of its own drill.
     let mut changes = changes
         .iter()

@@ -10,11 +10,11 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use proptest::test_runner::{Config, RngSeed, TestError, TestRunner};
-use redrill::reports::summary::RunSummary;
-use redrill::sim::WorldKind;
-use redrill::sim::fault::FAULTS;
-use redrill::sim::trace::Trace;
 use redrill::{Drill, SteeredCluster};
+use redrill_reports::summary::RunSummary;
+use redrill_sim::WorldKind;
+use redrill_sim::fault::FAULTS;
+use redrill_sim::trace::Trace;
 use redrill_testing::Generated;
 
 const PODS: &str =
@@ -205,7 +205,7 @@ fn run(drill: Drill, world: WorldKind, seed: u64) -> Run {
         _ => drill.world(world),
     };
     let trace = Mutex::new(None);
-    let drill = drill.seed(seed).without_repairs();
+    let drill = drill.seed(seed);
     let outcome = drill.simulate(&|run| *trace.lock().unwrap() = run.trace.cloned());
     Run {
         summary: outcome.unwrap().summary.runs.remove(0),

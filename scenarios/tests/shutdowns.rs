@@ -2,7 +2,7 @@
 //! on Redis 7.0.15.
 
 use redrill::Drill;
-use redrill::sim::WorldKind;
+use redrill_sim::WorldKind;
 
 const DRILL: &str = r#"
 name = "clean-shutdown"

@@ -1,8 +1,8 @@
 //! Notices when the simulation changes. Then runs of before and after must not be mixed in a sweep.
 
 use redrill::Drill;
-use redrill::sim::WorldKind;
-use redrill::sim::trace::SIMULATION;
+use redrill_sim::WorldKind;
+use redrill_sim::trace::SIMULATION;
 
 /// A crash, a partition and a manual failover, with some weather, in clusters that take different paths.
 const DRILL: &str = r#"

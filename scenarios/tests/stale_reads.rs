@@ -2,18 +2,19 @@
 
 use std::sync::OnceLock;
 
-use redrill::reports::expectations::ExpectationOutcome;
-use redrill::reports::measures::Value;
-use redrill::reports::summary::{DrillOutcome, Summary};
-use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
-use redrill::reports::sweep::{Judgement, csv};
-use redrill::reports::{saved, sweep};
-use redrill::sim::WorldKind;
-use redrill::sim::scenario::{Measure, Statistic};
-use redrill::sim::trace::{Event, Operation, Outcome, Record, Trace};
-use redrill::sim::trace_io;
+use redrill::Drill;
+use redrill::internal::replay;
 use redrill::sweep::{Options, Sweep};
-use redrill::{Drill, replay};
+use redrill_reports::expectations::ExpectationOutcome;
+use redrill_reports::measures::Value;
+use redrill_reports::summary::{DrillOutcome, Summary};
+use redrill_reports::sweep::compare::{BetterOrWorse, Comparison, Results};
+use redrill_reports::sweep::{Judgement, csv};
+use redrill_reports::{saved, sweep};
+use redrill_sim::WorldKind;
+use redrill_sim::scenario::{Measure, Statistic};
+use redrill_sim::trace::{Event, Operation, Outcome, Record, Trace};
+use redrill_sim::trace_io;
 
 /// One client uses one key, and half of its reads go to a replica that stops getting writes. The load pauses until the
 /// replica has caught up.
@@ -52,7 +53,7 @@ struct Run {
 }
 
 fn drill(text: &str, settings: &[&str]) -> Drill {
-    let drill = Drill::parse(text).unwrap().without_repairs().seed(1);
+    let drill = Drill::parse(text).unwrap().seed(1);
     (settings.iter()).fold(drill, |drill, setting| drill.set(setting).unwrap())
 }
 

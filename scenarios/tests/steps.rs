@@ -1,10 +1,10 @@
 //! A step does what it says, or the result says that it did not.
 
 use redrill::Drill;
-use redrill::reports::summary::{DrillOutcome, RunSummary};
-use redrill::sim::trace::{Event, Trace};
-use redrill::sim::{WorldKind, run};
 use redrill_node::Fact;
+use redrill_reports::summary::{DrillOutcome, RunSummary};
+use redrill_sim::trace::{Event, Trace};
+use redrill_sim::{WorldKind, run};
 
 const RESHARD: &str = "{ at = '1s', move-slots = { slots = '0-9', from = 'm1', to = 'm2' } }";
 
@@ -24,7 +24,10 @@ fn log(drill: &Drill, world: WorldKind) -> Trace {
 
 /// The result comes from the event log alone, so `replay` has the same one.
 fn judged(trace: &Trace) -> RunSummary {
-    redrill::replay(trace, "", &|_| ()).summary.runs.remove(0)
+    redrill::internal::replay(trace, "", &|_| ())
+        .summary
+        .runs
+        .remove(0)
 }
 
 fn result(settings: &str, steps: &[&str]) -> RunSummary {

@@ -1,9 +1,9 @@
 //! What runs the nodes. The orders of events are those of the controllers of Kubernetes 1.34.
 
 use redrill::Drill;
-use redrill::sim::WorldKind;
-use redrill::sim::log::supervised::Happening::{self, *};
-use redrill::sim::trace::{Event, Phase, ProcessChange, Trace};
+use redrill_sim::WorldKind;
+use redrill_sim::log::supervised::Happening::{self, *};
+use redrill_sim::trace::{Event, Phase, ProcessChange, Trace};
 
 /// Six pods, m1 to r3, on three hosts: m1 shares h1 with r1. Keys of the supervisor can follow.
 const PODS: &str = "config = { cluster-node-timeout = 5000, appendonly = 'yes' }
@@ -25,8 +25,8 @@ struct Story {
 fn story_in(world: WorldKind, top: &str, supervisor: &str, step: &str) -> Story {
     let text = format!("{top}\n{PODS}{supervisor}\n[[step]]\nat = '1s'\n{step}");
     let drill = Drill::parse(&text).unwrap_or_else(|bad| panic!("{bad}"));
-    let trace = redrill::sim::run(drill.scenario(), 0, world).unwrap().trace;
-    let violations = redrill::sim::checkers::check(&trace).violations;
+    let trace = redrill_sim::run(drill.scenario(), 0, world).unwrap().trace;
+    let violations = redrill_sim::checkers::check(&trace).violations;
     assert_eq!(violations, [], "redrill run with this drill:\n{text}");
     let began = trace
         .records
@@ -102,8 +102,8 @@ impl Story {
     }
 
     fn longest_stop_s(&self) -> f64 {
-        let findings = redrill::sim::checkers::check(&self.trace);
-        redrill::reports::measures::Measures::of(&self.trace, &findings).coverage_gap_ms / 1e3
+        let findings = redrill_sim::checkers::check(&self.trace);
+        redrill_reports::measures::Measures::of(&self.trace, &findings).coverage_gap_ms / 1e3
     }
 
     fn missed(&self) -> Option<&str> {

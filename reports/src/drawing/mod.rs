@@ -7,12 +7,16 @@
 #[cfg(test)]
 pub(crate) mod checks;
 pub(crate) mod font;
+#[cfg(feature = "command")]
 mod glyphs;
 mod hatch;
 pub(crate) mod labels;
 pub mod model;
+#[cfg(feature = "command")]
 mod pixels;
+#[cfg(feature = "command")]
 pub(crate) mod plot;
+#[cfg(feature = "command")]
 pub(crate) mod scale;
 pub(crate) mod sheet;
 mod svg;
@@ -38,6 +42,7 @@ pub enum DrawError {
         height: f64,
     },
     /// The PNG encoder failed.
+    #[cfg(feature = "command")]
     #[error("cannot encode the picture as PNG")]
     Encoding(#[from] png::EncodingError),
 }
@@ -48,6 +53,7 @@ pub(crate) fn sheet_svg(sheet: &Sheet, title: &str, embed_font: bool) -> Result<
 }
 
 /// Paints a sheet as a PNG file with `density` pixels per layout pixel.
+#[cfg(feature = "command")]
 pub(crate) fn sheet_png(sheet: &Sheet, density: u32) -> Result<Vec<u8>, DrawError> {
     let density = f64::from(density.max(1));
     let pixmap = pixels::paint(sheet, density).ok_or(DrawError::Size {

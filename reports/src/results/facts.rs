@@ -617,8 +617,12 @@ pub(crate) enum Accepted {
 #[derive(Clone, PartialEq, Debug)]
 pub(crate) enum Remedy {
     NormalFailover,
-    FasterFailover { within_us: u64 },
-    RideOutPause { pause_us: u64 },
+    FasterFailover {
+        within_us: u64,
+    },
+    RideOutPause {
+        pause_us: u64,
+    },
     ThreeZones,
     ThreeMasters,
     AddReplica,
@@ -640,5 +644,7 @@ pub(crate) enum Remedy {
     FsyncAlways,
     LargerBacklog,
     Repair,
+    /// Only the command does that.
+    SearchRepair,
     WhatHelps,
 }

@@ -3,6 +3,7 @@
 pub mod advice;
 pub mod expectations;
 pub(crate) mod facts;
+pub mod goal;
 pub mod lead;
 pub mod measures;
 pub mod summary;

@@ -7,9 +7,10 @@ use std::str::FromStr;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use redrill::reports::table::{Side, Table};
-use redrill::sim::{Run, WorldKind, run};
-use redrill::{BenchDrill, Drill};
+use redrill::Drill;
+use redrill::internal::BenchDrill;
+use redrill_reports::table::{Side, Table};
+use redrill_sim::{Run, WorldKind, run};
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Format, memory, output};
@@ -205,7 +206,7 @@ fn with_spinner<T>(name: &str, work: impl FnOnce() -> T) -> T {
 }
 
 fn measure_seed_rate(seeds: u64) -> Result<SeedRate, String> {
-    let threads = redrill::cores();
+    let threads = redrill::internal::cores();
     let drill = Drill::from_library(SEED_RATE_DRILL).map_err(|bad| bad.to_string())?;
     let started = Instant::now();
     let outcome = drill.seeds(0..seeds).jobs(threads).simulate(&|_| ());
@@ -317,7 +318,7 @@ fn measure(
     let wall_s = wall.as_secs_f64();
     let peak_memory_bytes = memory::own_peak();
     let started = Instant::now();
-    let findings = redrill::sim::checkers::check(&run.trace);
+    let findings = redrill_sim::checkers::check(&run.trace);
     let checks_s = started.elapsed().as_secs_f64();
     if let Some(violation) = findings.violations.first() {
         return Err(format!("an invariant was violated: {violation:?}"));

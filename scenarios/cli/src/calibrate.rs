@@ -4,9 +4,9 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 
-use redrill::calibration::compare_on;
-use redrill::reports::calibration::terminal;
-use redrill::reports::summary::DrillOutcome;
+use redrill::internal::calibration::compare_on;
+use redrill_reports::calibration::terminal;
+use redrill_reports::summary::DrillOutcome;
 
 use super::{Exit, Format, files, interrupt, output};
 use crate::exit::OrExit;

@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::ZoneRule;
-use redrill::internal::rehearsal::Survival;
-use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section, Severity, codes};
-use redrill::sim::RunError;
-use redrill::sim::words::list;
 use redrill::{Drill, RealServers, RunDrillError};
 use redrill_node::ServerVersion;
+use redrill_operate::import::ZoneRule;
+use redrill_operate::rehearsal::Survival;
+use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section, Severity, codes};
+use redrill_sim::RunError;
+use redrill_sim::words::list;
 use serde_json::{Value, json};
 use tempfile::{NamedTempFile, TempPath};
 
@@ -153,7 +153,7 @@ fn imported(
     };
     let examined = &import.examined;
     let text = &examined.drill.text;
-    let invalid = redrill::parse("the imported drill", "imported", text, &[]).err();
+    let invalid = redrill::internal::parse("the imported drill", "imported", text, &[]).err();
     if arguments.quiet || invalid.is_some() {
         let screen = import.screen(&folder);
         if !screen.answer.diagnostics().is_empty() {
@@ -200,7 +200,8 @@ fn check_one(
     if arguments.quiet && arguments.host.is_empty() {
         return Ok(None);
     }
-    let survival = drill.examine(&arguments.host).or_exit(Exit::Usage)?;
+    let survival =
+        redrill_operate::rehearsal::survival(&drill, &arguments.host).or_exit(Exit::Usage)?;
     let failures = survival
         .failures
         .iter()

@@ -5,9 +5,9 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::{ImportError, RealCluster};
 use redrill::internal::DeploymentFile;
 use redrill_node::ServerVersion;
+use redrill_operate::import::{ImportError, RealCluster};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::import::{AccessArguments, Import, SourceArguments, Target};
@@ -101,7 +101,7 @@ pub(crate) fn is_toml(path: &Path) -> bool {
 }
 
 fn is_node_list(path: &Path) -> bool {
-    redrill::read_text(path).is_ok_and(|text| {
+    redrill::internal::read_text(path).is_ok_and(|text| {
         // As a drill, an empty file would describe the default cluster, which is healthy.
         let is_empty = text.parse().is_ok_and(|keys: toml::Table| keys.is_empty());
         is_empty || is_list_of_nodes(&text)
@@ -153,7 +153,7 @@ pub(crate) fn keep(text: &str, out: Option<&Path>) -> Result<PathBuf, NotKept> {
     );
     let file = out.unwrap_or(Path::new("redrill-out")).join(name);
     // Comments have figures of the moment, such as the lag. With new ones, an interrupted sweep would start again.
-    let is_saved = redrill::read_text(&file).is_ok_and(|old| old.parse() == Ok(keys));
+    let is_saved = redrill::internal::read_text(&file).is_ok_and(|old| old.parse() == Ok(keys));
     if !is_saved {
         files::write_text(&file, text).map_err(NotKept::NotWritten)?;
     }

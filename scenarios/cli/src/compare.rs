@@ -1,10 +1,10 @@
 //! `redrill compare`: compares two results measure by measure.
 
-use redrill::sim::scenario::Measure;
+use redrill_sim::scenario::Measure;
 use std::path::{Path, PathBuf};
 
-use redrill::reports::rehearsal::{self, Rehearsal};
-use redrill::reports::sweep::compare::{Comparison, Results, render};
+use redrill_reports::rehearsal::{self, Rehearsal};
+use redrill_reports::sweep::compare::{Comparison, Results, render};
 
 use super::{Exit, Format, output, saved};
 use crate::exit::OrExit;

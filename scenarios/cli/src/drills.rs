@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::wrapped;
 use redrill::{Drill, LIBRARY, LibraryDrill};
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::wrapped;
 use serde::Serialize;
 
 use super::{Exit, Format, output};

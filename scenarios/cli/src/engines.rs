@@ -71,6 +71,6 @@ impl TypedValueParser for ByName {
 }
 
 fn refusal(why: &str) -> clap::Error {
-    let text = redrill::reports::text::wrapped(why, 72);
+    let text = redrill_reports::text::wrapped(why, 72);
     clap::Error::raw(ErrorKind::InvalidValue, text + "\n")
 }

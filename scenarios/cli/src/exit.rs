@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::process::{ExitCode, Termination};
 
 use redrill::InvalidDrill;
-use redrill::reports::summary::DrillOutcome;
+use redrill_reports::summary::DrillOutcome;
 
 /// Printed at the end of `redrill --help`.
 pub(crate) const HELP: &str = "\

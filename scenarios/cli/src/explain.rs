@@ -1,13 +1,13 @@
 //! `redrill explain`: describes a measure, a rule, a cause of lost writes, an engine, or a bug with a run that shows it.
 
 use redrill::hunt::{Exhibit, Known};
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
-use redrill::sim::WorldKind;
-use redrill::sim::checkers::{Check, Invariant, LossCause};
-use redrill::sim::scenario::{Measure, Per, Unit};
-use redrill::upgrade::Differences;
+use redrill::internal::upgrade::Differences;
 use redrill_node::{Bug, Engine};
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_sim::WorldKind;
+use redrill_sim::checkers::{Check, Invariant, LossCause};
+use redrill_sim::scenario::{Measure, Per, Unit};
 
 use super::{Exit, files, markdown, output};
 
@@ -167,8 +167,8 @@ fn loss_cause(name: &str) -> Option<String> {
 
 fn codes() -> Vec<&'static str> {
     [
-        redrill::reports::diagnostics::codes::ALL,
-        redrill_tools::incident::codes::ALL,
+        redrill_reports::diagnostics::codes::ALL,
+        redrill_operate::incident::codes::ALL,
     ]
     .concat()
 }

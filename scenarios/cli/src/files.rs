@@ -6,22 +6,22 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
-use redrill::reports::calibration::measured::{self, Cell};
-use redrill::reports::calibration::{Comparison, picture, table};
-use redrill::reports::charts::{self, Chart, ReferencePoint};
-use redrill::reports::html::RunsReport;
-use redrill::reports::summary::Summary;
-use redrill::reports::sweep::{self, Sweep};
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
-use redrill::reports::theme::Theme;
-use redrill::reports::{html, terminal, timeline};
-use redrill::sim::limits::TEXT_MB;
-use redrill::sim::scenario::{Step, StepAction, Trigger};
-use redrill::sim::trace::{Event, Trace};
-use redrill::sim::trace_io;
-use redrill::sim::words::list;
 use redrill::{Drill, FinishedRun};
 use redrill_node::ServerVersion;
+use redrill_reports::calibration::measured::{self, Cell};
+use redrill_reports::calibration::{Comparison, picture, table};
+use redrill_reports::charts::{self, Chart, ReferencePoint};
+use redrill_reports::html::RunsReport;
+use redrill_reports::summary::Summary;
+use redrill_reports::sweep::{self, Sweep};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_reports::theme::Theme;
+use redrill_reports::{html, terminal, timeline};
+use redrill_sim::limits::TEXT_MB;
+use redrill_sim::scenario::{Step, StepAction, Trigger};
+use redrill_sim::trace::{Event, Trace};
+use redrill_sim::trace_io;
+use redrill_sim::words::list;
 use tempfile::NamedTempFile;
 
 use super::output::Styled;
@@ -39,9 +39,9 @@ pub(crate) fn read_drill(
     checked(Drill::from_file_with(path, &changes(None, engine, set)))
 }
 
-/// Prints the errors or the warnings of a drill that was read.
+/// Prints the errors or the warnings of a drill that was read. Its runs search for repairs.
 pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Drill, Exit> {
-    let drill = read?;
+    let drill = read?.with_repairs(redrill_operate::add_repair);
     output::warnings(drill.warnings());
     let assumptions = drill.assumptions();
     if !assumptions.is_empty() {

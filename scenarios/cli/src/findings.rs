@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use indicatif::ProgressBar;
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
-use redrill::sim::find_server;
-use redrill::sim::scenario::servers::{Build, Server};
-use redrill_tools::findings::{self, FINDINGS, Finding, Share};
+use redrill_operate::findings::{self, FINDINGS, Finding, Share};
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_sim::find_server;
+use redrill_sim::scenario::servers::{Build, Server};
 use serde::Serialize;
 
 use crate::exit::OrExit;

@@ -4,8 +4,8 @@ use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-use redrill::STARTER_DRILL;
-use redrill::reports::summary::command_line;
+use redrill::internal::STARTER_DRILL;
+use redrill_reports::summary::command_line;
 
 use super::{Exit, files, output};
 use crate::completions::DrillPath;

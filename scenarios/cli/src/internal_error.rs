@@ -4,8 +4,8 @@
 
 use std::io::{Write, stderr};
 
-use redrill::reports::summary::command_line;
-use redrill::sim::panics::{Panic, describe};
+use redrill_reports::summary::command_line;
+use redrill_sim::panics::{Panic, describe};
 
 /// As for any Rust program that panics.
 const EXIT_CODE: i32 = 101;
@@ -20,7 +20,7 @@ pub(crate) fn end_at_any_panic() {
         if std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0") {
             let _ = writeln!(stderr(), "{}", std::backtrace::Backtrace::force_capture());
         }
-        redrill::sim::exit_during_runs(EXIT_CODE)
+        redrill_sim::exit_during_runs(EXIT_CODE)
     }));
 }
 

@@ -39,7 +39,7 @@ fn watch(stop: Option<Arc<AtomicBool>>) -> std::io::Result<()> {
             tokio::time::sleep(SAME_REQUEST).await;
             requested().await;
         }
-        redrill::sim::exit_during_runs(INTERRUPTED)
+        redrill_sim::exit_during_runs(INTERRUPTED)
     });
     // Lets that task install its handlers.
     runtime.block_on(tokio::task::yield_now());

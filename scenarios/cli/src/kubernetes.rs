@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
-use redrill::import::Kubernetes;
+use redrill_operate::import::Kubernetes;
 use redrill::internal::{decode_text_lossy, read_file, read_stream};
 
 use crate::output;

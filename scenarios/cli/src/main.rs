@@ -51,8 +51,8 @@ use std::path::Path;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
-use redrill::sim::limits::THREADS;
 use redrill_node::ServerVersion;
+use redrill_sim::limits::THREADS;
 
 use cluster::Wanted;
 pub(crate) use exit::Exit;
@@ -115,7 +115,7 @@ pub(crate) enum Format {
 
 /// The number of threads: `--jobs`, or one per core.
 fn threads(jobs: Option<NonZeroUsize>) -> usize {
-    let jobs = jobs.map_or_else(redrill::cores, usize::from);
+    let jobs = jobs.map_or_else(redrill::internal::cores, usize::from);
     jobs.min(THREADS.most as usize)
 }
 
@@ -134,7 +134,7 @@ fn one_of<T: Copy + Send + Sync + 'static>(
 /// The overrides of `--cluster`, `--engine` and `--set`, in the form `path=value`.
 fn changes(cluster: Option<&Path>, engine: Option<ServerVersion>, set: &[String]) -> Vec<String> {
     let engine = engine.map(|engine| format!("engine={engine}"));
-    let cluster = cluster.map(redrill::on_cluster);
+    let cluster = cluster.map(redrill::internal::on_cluster);
     cluster
         .into_iter()
         .chain(engine)

@@ -1,6 +1,6 @@
 //! Shows a section of a page of `docs/reference` in a terminal.
 
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 /// Paragraphs and lists are wrapped again, examples are indented, and a link keeps its text and names its page.
 pub(crate) fn for_terminal(section: &str) -> String {

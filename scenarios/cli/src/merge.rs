@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use redrill::hunt::HuntReport;
-use redrill::reports::charts::Charted;
-use redrill::reports::saved as results;
-use redrill::reports::search::{Breaks, SearchData, Trials};
-use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::sweep::{MergeError, Sweep, SweepData};
-use redrill::reports::tuning::{Tuning, TuningData};
+use redrill_reports::charts::Charted;
+use redrill_reports::saved as results;
+use redrill_reports::search::{Breaks, SearchData, Trials};
+use redrill_reports::summary::{DrillOutcome, command_line};
+use redrill_reports::sweep::{MergeError, Sweep, SweepData};
+use redrill_reports::tuning::{Tuning, TuningData};
 
 use super::trials::{self, SEARCH_FILE, TUNING_FILE, View};
 use super::{Exit, Format, files, hunt, one_result, output, saved};

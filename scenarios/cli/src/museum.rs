@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use redrill::hunt::{Exhibit, Shrunk, Style};
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::TERMINAL_WIDTH;
-use redrill::sim::in_parallel;
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::TERMINAL_WIDTH;
+use redrill_sim::in_parallel;
 use serde_json::{Value, json};
 use tiny_sort::stable::sort_by;
 

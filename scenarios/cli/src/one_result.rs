@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use crate::own_files::{self, Origin};
 use crate::{cluster, output};
@@ -69,7 +69,7 @@ pub(crate) fn add_inputs_of(arguments: &clap::ArgMatches) {
         }
         add_input(file);
         if cluster::is_toml(file)
-            && let Ok(text) = redrill::read_text(file)
+            && let Ok(text) = redrill::internal::read_text(file)
         {
             add_named_files(&text, file);
         }

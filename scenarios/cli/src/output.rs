@@ -9,10 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use console::Term;
-use redrill::reports::diagnostics::{Screen, View};
-use redrill::reports::escape::printable;
-use redrill::reports::text::TERMINAL_WIDTH;
-use redrill::{Diagnostic, InvalidDrill, TextStyle};
+use redrill::InvalidDrill;
+use redrill::internal::Diagnostic;
+use redrill::internal::TextStyle;
+use redrill_reports::diagnostics::{Screen, View};
+use redrill_reports::escape::printable;
+use redrill_reports::text::TERMINAL_WIDTH;
 use serde::Serialize;
 
 use super::{Exit, Format};

@@ -6,18 +6,18 @@ use std::time::SystemTime;
 
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::Drill;
-use redrill::import::ZoneRule;
-use redrill::internal::join;
-use redrill::internal::rehearsal::{
+use redrill_operate::import::ZoneRule;
+use redrill_operate::join;
+use redrill_operate::rehearsal::{
     Finished, Options, PLAN_SCRIPT, SCRIPT_STEM, date_text, is_about_cluster, parse_limits,
 };
-use redrill::reports::diagnostics::{Sentence, WrittenFile, sentence};
-use redrill::reports::html::rehearsal_report;
-use redrill::reports::rehearsal::Rehearsal;
-use redrill::reports::rehearsal::limits::Limit;
-use redrill::reports::summary::command_line;
-use redrill::sim::scenario::Measure;
-use redrill::sim::scenario::passwords::shown_override;
+use redrill_reports::diagnostics::{Sentence, WrittenFile, sentence};
+use redrill_reports::html::rehearsal_report;
+use redrill_reports::rehearsal::Rehearsal;
+use redrill_reports::rehearsal::limits::Limit;
+use redrill_reports::summary::command_line;
+use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::passwords::shown_override;
 
 use super::import::{Import, SourceArguments};
 use super::servers::ServerArguments;
@@ -150,7 +150,7 @@ fn import(arguments: &RehearseArguments, file: &Path) -> Result<Import, Exit> {
         report_cluster();
     }
     import.check_start()?;
-    match redrill::parse("the imported drill", "imported", text, &[]) {
+    match redrill::internal::parse("the imported drill", "imported", text, &[]) {
         // They quote a drill that the user has not written, and the runs show what follows from them.
         Ok(loaded) if arguments.view.details => output::warnings(&loaded.warnings),
         Ok(_) => {}
@@ -209,7 +209,7 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
             bar.inc(1);
         },
     };
-    let finished = cluster.rehearse(&options);
+    let finished = redrill_operate::rehearsal::rehearse(&cluster, &options);
     bar.finish_and_clear();
     let mut finished = finished.or_exit(Exit::Usage)?;
     let as_given = Drill::from_file(&file).ok();

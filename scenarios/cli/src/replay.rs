@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock};
 
-use redrill::reports::summary::command_line;
+use redrill_reports::summary::command_line;
 
 use super::output::ViewArguments;
 use super::{Exit, Format, files, human, one_result, output, saved};

@@ -7,13 +7,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::reports::html::seed_folder;
-use redrill::reports::perfetto;
-use redrill::reports::summary::{Asker, DrillOutcome, Reader, Summary};
-use redrill::reports::text::grouped;
-use redrill::sim::WorldKind;
 use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
 use redrill_node::ServerVersion;
+use redrill_reports::html::seed_folder;
+use redrill_reports::perfetto;
+use redrill_reports::summary::{Asker, DrillOutcome, Reader, Summary};
+use redrill_reports::text::grouped;
+use redrill_sim::WorldKind;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::output::{Styled, ViewArguments};

@@ -64,7 +64,7 @@ impl PredictionArguments {
 
 pub(crate) fn runbook(arguments: &RunbookArguments) -> Result<Exit, Exit> {
     let drill = arguments.prediction.read(&arguments.drill)?;
-    let text = drill.runbook().or_exit(Exit::NothingRan)?;
+    let text = redrill_operate::runbook::write(&drill).or_exit(Exit::NothingRan)?;
     match &arguments.out {
         Some(file) => files::write_named(file, &text).or_exit(Exit::Usage)?,
         None => output::result(&text),

@@ -6,11 +6,15 @@ use std::path::{Path, PathBuf};
 
 use flate2::bufread::MultiGzDecoder;
 use redrill::internal::{check_size, decoded, read_text_file};
-use redrill::sim::limits::RESULT_MB;
-use redrill::sim::panics;
-use redrill::sim::trace::Trace;
-use redrill::sim::trace_io::{self, TraceError};
+use redrill_sim::limits::RESULT_MB;
+use redrill_sim::panics;
+use redrill_sim::trace::Trace;
+use redrill_sim::trace_io::{self, TraceError};
 use redrill::{FinishedRun, Outcome};
+use redrill_sim::limits::RESULT_MB;
+use redrill_sim::panics;
+use redrill_sim::trace::Trace;
+use redrill_sim::trace_io::{self, TraceError};
 
 /// A small gzip file can unpack to more than fits into memory.
 const MOST_UNPACKED_MB: u64 = 1000;
@@ -52,7 +56,7 @@ pub(crate) fn replay(
     command: &str,
     each: &(dyn Fn(&FinishedRun<'_>) + Sync),
 ) -> Result<Outcome, String> {
-    panics::catch(|| redrill::replay(trace, command, each)).map_err(|why| {
+    panics::catch(|| redrill::internal::replay(trace, command, each)).map_err(|why| {
         format!(
             "{}: its records contradict each other, so there is no verdict. If the file is as redrill wrote it, please report this bug: {why}",
             path.display()

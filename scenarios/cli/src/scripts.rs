@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::internal::{Examined, Scripts};
+use redrill_operate::{Examined, Scripts};
 
 use crate::{files, one_result, output};
 

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use clap::ArgMatches;
 use clap::error::{Error, ErrorKind};
-use redrill::sim::scenario::passwords::{HIDDEN, shown_override};
+use redrill_sim::scenario::passwords::{HIDDEN, shown_override};
 
 const STARS: &str = "***";
 

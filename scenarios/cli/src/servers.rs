@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::reports::summary::command_line;
 use redrill::{InvalidDrill, RealServers};
+use redrill_reports::summary::command_line;
 
 use super::output::ClientOptions;
 use super::{Exit, one_result, output};

@@ -9,13 +9,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::reports::charts::{Charted, ReferencePoint};
-use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
-use redrill::reports::text::{TERMINAL_WIDTH, grouped, wrapped};
-use redrill::sim::WorldKind;
-use redrill::sweep::{Finished, Journal, Options, Search, Sweep, SweepError};
-use redrill::{RealServers, Shard};
+use redrill::RealServers;
+use redrill::internal::Journal;
+use redrill::internal::Shard;
+use redrill::sweep::{Finished, Options, Search, Sweep, SweepError};
+use redrill_reports::charts::{Charted, ReferencePoint};
+use redrill_reports::summary::{DrillOutcome, command_line};
+use redrill_reports::sweep::{Between, NODE_TIMEOUT, Sweep as SweepResult, SweepData, table};
+use redrill_reports::text::{TERMINAL_WIDTH, grouped, wrapped};
+use redrill_sim::WorldKind;
 
 use super::output::Styled;
 use super::{Exit, Format, files, interrupt, one_result, output, trials};
@@ -111,7 +113,7 @@ impl FromStr for Seeds {
     type Err = BadSeeds;
 
     fn from_str(text: &str) -> Result<Self, BadSeeds> {
-        redrill::sweep::seeds(text).map(Self).ok_or(BadSeeds)
+        redrill::internal::seeds(text).map(Self).ok_or(BadSeeds)
     }
 }
 

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::Shard;
+use redrill::internal::Shard;
 use redrill::internal::{Tuner, Watch, file_name};
-use redrill::reports::brief::Brief;
-use redrill::reports::charts::Charted;
-use redrill::reports::html::brief_report;
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::theme::Theme;
 use redrill::sweep::SweepError;
+use redrill_reports::brief::Brief;
+use redrill_reports::charts::Charted;
+use redrill_reports::html::brief_report;
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::theme::Theme;
 
 use super::output::Styled;
 use super::{Exit, Format, files, interrupt, one_result, output};

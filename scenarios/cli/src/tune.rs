@@ -4,12 +4,13 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use redrill::Drill;
+use redrill::internal::Shard;
 use redrill::internal::{Tuner, TuningOptions};
-use redrill::reports::charts::Charted;
-use redrill::reports::summary::command_line;
-use redrill::reports::tuning::Needs;
-use redrill::{Drill, Shard};
 use redrill_node::ServerVersion;
+use redrill_reports::charts::Charted;
+use redrill_reports::summary::command_line;
+use redrill_reports::tuning::Needs;
 
 use super::trials::{self, View};
 use super::{Exit, Format, files};
@@ -89,7 +90,10 @@ impl FromStr for Time {
     type Err = BadTime;
 
     fn from_str(text: &str) -> Result<Self, BadTime> {
-        let ms = redrill::duration(text).ok_or(BadTime)?.as_micros() as f64 / 1000.0;
+        let ms = redrill::internal::duration(text)
+            .ok_or(BadTime)?
+            .as_micros() as f64
+            / 1000.0;
         let text = text.to_owned();
         (1.0..=LONGEST_MS)
             .contains(&ms)

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use redrill::Drill;
-use redrill::reports::html::seed_folder;
-use redrill::reports::measures::Story;
-use redrill::reports::remedies::Remedies;
-use redrill::reports::summary::{DrillOutcome, Summary, command_line};
+use redrill_reports::html::seed_folder;
+use redrill_reports::measures::Story;
+use redrill_reports::remedies::Remedies;
+use redrill_reports::summary::{DrillOutcome, Summary, command_line};
 use serde::Serialize;
 
 /// In JSON, these are further fields of the summary.

@@ -62,10 +62,9 @@ impl Kept {
 }
 
 impl Drill {
-    /// [`Drill::run_until`], which is not generic here.
+    /// [`Drill::run_with`], which is not generic here.
     pub(super) fn run_for_user(
         &self,
-        stop: &AtomicBool,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Outcome, RunDrillError> {
         let mut drill = self.clone();
@@ -88,7 +87,7 @@ impl Drill {
                 drill.keep_if_worse(&worst, seen);
             }
         };
-        let is_stopped = || stop.load(Ordering::Relaxed) || has_panicked.load(Ordering::Relaxed);
+        let is_stopped = || has_panicked.load(Ordering::Relaxed);
         let mut outcome = drill.run_all(&is_stopped, &look)?;
         if let Some((panic, kept)) = taken(panicked) {
             drill.panic_again(&panic, &kept);

@@ -120,7 +120,6 @@ impl LiveDrill {
     }
 
     /// Without it, nodes announce their address in place of the host name that the drill gives them.
-    #[doc(hidden)]
     pub fn announce(&mut self, host_name: &str) {
         self.scenario.replace_host_names(host_name);
     }

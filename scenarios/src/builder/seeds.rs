@@ -14,7 +14,6 @@ use redrill_sim::{RunError, WorldKind, in_parallel};
 use toml::{Table, Value};
 
 use super::Drill;
-use crate::advice::repair::of_run;
 use crate::drill::InvalidDrill;
 use crate::real_time::reason::Reason;
 use crate::real_time::stage::Stage;
@@ -41,7 +40,6 @@ pub(super) type Each<'a> = &'a (dyn Fn(&Seen<'_>) + Sync);
 type IsStopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// How much a run explains. Each level takes more runs than the one before.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Depth {
     Verdict,
@@ -167,8 +165,8 @@ impl Drill {
     }
 
     fn add_repair(&self, summary: &mut RunSummary, scenario: &Scenario) {
-        if self.tries_repairs {
-            of_run::add_to(summary, &|| self.layout(&[]).ok(), scenario);
+        if let Some(add_repair) = self.add_repair {
+            add_repair(self, scenario, summary);
         }
     }
 

@@ -33,7 +33,7 @@ impl DeploymentFile {
     }
 
     /// Completes "this is".
-    pub(crate) const fn what(self) -> &'static str {
+    pub const fn what(self) -> &'static str {
         match self {
             Self::Kubernetes => {
                 "a Kubernetes manifest, which only --kubernetes of rehearse, check and import reads"
@@ -42,7 +42,7 @@ impl DeploymentFile {
         }
     }
 
-    pub(crate) const fn way_out(self) -> &'static str {
+    pub const fn way_out(self) -> &'static str {
         match self {
             Self::Kubernetes => {
                 "use redrill rehearse --kubernetes FILE. For other commands, make a drill of it: \

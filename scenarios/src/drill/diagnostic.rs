@@ -232,7 +232,6 @@ impl Diagnostic {
     }
 
     /// Its line in the drill, from 1. `None` if it is about no line, or about another file.
-    #[doc(hidden)]
     #[must_use]
     pub fn line(&self) -> Option<usize> {
         let (0, offset) = self.position else {
@@ -243,7 +242,6 @@ impl Diagnostic {
     }
 
     /// The way out.
-    #[doc(hidden)]
     #[must_use]
     pub fn hint(&self) -> Option<&str> {
         self.help
@@ -327,36 +325,6 @@ impl InvalidDrill {
         Self::new(vec![diagnostic], Vec::new())
     }
 
-    /// The error for a file that cannot be read.
-    #[must_use]
-    pub fn about_file(shown: &str, why: &str) -> Self {
-        Self::one(Diagnostic::without_position(
-            format!("cannot read {shown}: {why}"),
-            "check that it is a readable text file",
-        ))
-    }
-
-    /// A running server that cannot be asked.
-    #[must_use]
-    pub fn about_server(address: &str, why: &str) -> Self {
-        let is_about = |words: &[&str]| words.iter().any(|word| why.contains(word));
-        let help = if is_about(&["NOAUTH", "WRONGPASS", "NOPERM", "ERR AUTH"]) {
-            "give the password in REDISCLI_AUTH or with --askpass, and the user with --user"
-        } else if is_about(&["BUSY"]) {
-            "a script blocks this node. `redrill explain node-busy` has the ways out"
-        } else if is_about(&["CertificateRequired", "HandshakeFailure"]) {
-            "the server wants a client certificate: use --cert and --key"
-        } else if is_about(&["UnknownIssuer", "UnsupportedCertVersion", "NotValidForName"]) {
-            "use --cacert with the certificate of the authority that signed that of the server"
-        } else {
-            "check the address, and whether the server needs --tls. If it is down, ask another node"
-        };
-        Self::one(Diagnostic::without_position(
-            format!("{address}: {why}"),
-            help,
-        ))
-    }
-
     /// All errors with the source lines they refer to, and their number.
     #[must_use]
     pub fn render(&self, style: TextStyle) -> String {
@@ -401,6 +369,59 @@ impl fmt::Display for InvalidDrill {
 redrill_sim::debug_as_display!(InvalidDrill);
 
 impl std::error::Error for InvalidDrill {}
+
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl InvalidDrill {
+    /// The error for a file that cannot be read.
+    pub fn about_file(shown: &str, why: &str) -> Self {
+        Self::one(Diagnostic::without_position(
+            format!("cannot read {shown}: {why}"),
+            "check that it is a readable text file",
+        ))
+    }
+
+    /// A running server that cannot be asked.
+    pub fn about_server(address: &str, why: &str) -> Self {
+        let is_about = |words: &[&str]| words.iter().any(|word| why.contains(word));
+        let help = if is_about(&["NOAUTH", "WRONGPASS", "NOPERM", "ERR AUTH"]) {
+            "give the password in REDISCLI_AUTH or with --askpass, and the user with --user"
+        } else if is_about(&["BUSY"]) {
+            "a script blocks this node. `redrill explain node-busy` has the ways out"
+        } else if is_about(&["CertificateRequired", "HandshakeFailure"]) {
+            "the server wants a client certificate: use --cert and --key"
+        } else if is_about(&["UnknownIssuer", "UnsupportedCertVersion", "NotValidForName"]) {
+            "use --cacert with the certificate of the authority that signed that of the server"
+        } else {
+            "check the address, and whether the server needs --tls. If it is down, ask another node"
+        };
+        Self::one(Diagnostic::without_position(
+            format!("{address}: {why}"),
+            help,
+        ))
+    }
+
+    /// An error that is about no line of a file.
+    pub fn with_help(message: String, help: &str) -> Self {
+        Self::one(Diagnostic::without_position(message, help))
+    }
+
+    /// An error in these bytes of a text. `shown` is the name of that text in messages.
+    pub fn in_text(
+        shown: &str,
+        text: &str,
+        bytes: Range<usize>,
+        [message, label, help]: [&str; 3],
+    ) -> Self {
+        let mut sources = Sources::default();
+        let whole = sources.add(shown, &super::pasted_passwords::hidden(text));
+        let span = whole.part(&super::tree::non_empty_range(text, bytes));
+        let mut diagnostics = Diagnostics::default();
+        diagnostics.add(Draft::error(message, span, label).help(help));
+        let (errors, warnings) = diagnostics.resolve(&sources);
+        Self::new(errors, warnings)
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -69,7 +69,7 @@ pub(crate) fn is_directive(name: &str) -> bool {
 }
 
 /// Whether `[config]` may have a directive, and it has an effect there.
-pub(crate) fn is_simulated(directive: &Directive) -> bool {
+pub fn is_simulated(directive: &Directive) -> bool {
     directive.acts
         && !REAL_HOST_ONLY.contains(&directive.name)
         && !(SET_BY_SIMULATION.iter()).any(|(name, _)| *name == directive.name)

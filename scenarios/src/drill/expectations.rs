@@ -12,7 +12,7 @@ use super::suggest::did_you_mean;
 use super::tree::{Entry, Table, Value};
 use super::units::{Duration, FromText, ParseError};
 
-pub(crate) fn measure_of(name: &str) -> Option<Measure> {
+pub fn measure_of(name: &str) -> Option<Measure> {
     if name == "outage" {
         return Some(Measure::CoverageGap);
     }
@@ -27,8 +27,8 @@ pub(crate) fn is_measure(name: &str) -> bool {
 }
 
 pub(crate) struct WrittenLimit {
-    pub(crate) limit: Expectation,
-    pub(crate) span: Span,
+    pub limit: Expectation,
+    pub span: Span,
 }
 
 /// Reads `[expect]`, or a table in it that is about `subject`.

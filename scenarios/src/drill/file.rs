@@ -11,12 +11,12 @@ use crate::drill::library::{LibraryDrill, with_numbered_steps};
 
 /// The text of a drill, and what it is called.
 #[derive(Clone, Debug)]
-pub(crate) struct DrillFile {
+pub struct DrillFile {
     /// The path or the name in the library, as the user wrote it. Commands that repeat a run contain it.
-    pub(crate) shown: String,
+    pub shown: String,
     /// The name of the drill if its text has none.
     pub(crate) default_name: String,
-    pub(crate) text: String,
+    pub text: String,
     /// See [`Given::is_one_step`].
     pub(crate) is_one_step: bool,
     warning: Option<Diagnostic>,
@@ -36,7 +36,7 @@ impl DrillFile {
     }
 
     /// Reads a file. If there is none, takes the drill of the library with this name.
-    pub(crate) fn find(path: &Path) -> Result<Self, InvalidDrill> {
+    pub fn find(path: &Path) -> Result<Self, InvalidDrill> {
         let is_file = std::fs::metadata(path).is_ok_and(|found| !found.is_dir());
         let name = path.to_str().filter(|_| !is_file);
         if let Some(drill) = name.and_then(LibraryDrill::named) {
@@ -76,7 +76,7 @@ impl DrillFile {
         self
     }
 
-    pub(crate) fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {
+    pub fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {
         self.parse_for(Nodes::BuiltIn, 0, overrides)
     }
 

@@ -1,24 +1,24 @@
 //! The drill language: parses TOML into a validated [`Scenario`], or reports all errors at once.
 
 mod assembly;
-pub(crate) mod assumed;
-pub(crate) mod deployment_file;
-pub(crate) mod describe;
-pub(crate) mod diagnostic;
+pub mod assumed;
+pub mod deployment_file;
+pub mod describe;
+pub mod diagnostic;
 mod directives;
 mod distributions;
-pub(crate) mod expectations;
+pub mod expectations;
 pub(crate) mod feasibility;
 mod file;
 pub(crate) mod grid;
-pub(crate) mod library;
+pub mod library;
 mod log_lines;
-pub(crate) mod node_patterns;
-pub(crate) mod objectives;
-pub(crate) mod obstacles;
-pub(crate) mod operations;
-pub(crate) mod pasted_passwords;
-pub(crate) mod pod_scripts;
+pub mod node_patterns;
+pub mod objectives;
+pub mod obstacles;
+pub mod operations;
+pub mod pasted_passwords;
+pub mod pod_scripts;
 mod read;
 pub mod record;
 mod resolved;
@@ -26,18 +26,18 @@ mod schema;
 mod selector;
 mod server_directives;
 mod source;
-pub(crate) mod stand_ins;
+pub mod stand_ins;
 pub(crate) mod starter;
 mod suggest;
 mod sweep;
 pub(crate) mod text_file;
 mod tree;
-pub(crate) mod units;
-pub(crate) mod unknown;
+pub mod units;
+pub mod unknown;
 mod validate;
-pub(crate) mod values;
+pub mod values;
 mod weather_traces;
-pub(crate) mod written;
+pub mod written;
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -49,23 +49,22 @@ use redrill_sim::scenario::servers::ConfigLine;
 
 pub use self::schema::tables;
 pub use self::selector::selector_words;
-pub(crate) use assembly::is_of_cluster;
+pub use assembly::is_of_cluster;
 pub use assembly::on_cluster;
 pub(crate) use diagnostic::Diagnostics;
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
-pub(crate) use directives::is_simulated;
-pub(crate) use file::DrillFile;
+pub use directives::is_simulated;
+pub use file::DrillFile;
 use read::{Context, FromNode};
-pub use resolved::named_files;
-pub(crate) use resolved::{resolved, written_steps};
+pub(crate) use resolved::written_steps;
+pub use resolved::{named_files, resolved};
 pub(crate) use source::Sources;
 use source::Spanned;
 pub(crate) use sweep::{Arguments, Axis, Find, SweepTable};
 use tree::Value;
-pub(crate) use tree::non_empty_range;
 pub(crate) use validate::ENDLESS_RECORDING_US;
-pub(crate) use validate::conditions::{Condition, Trouble};
-pub(crate) use validate::next_start::{Difference, NextStart};
+pub use validate::conditions::{Condition, Trouble};
+pub use validate::next_start::{Difference, NextStart};
 pub(crate) use validate::programs::spec as program_spec;
 pub use validate::{even_slots, slowest_failover_us};
 
@@ -76,20 +75,20 @@ pub struct ParsedDrill {
     /// Settings that are valid but probably not intended.
     pub warnings: Vec<Diagnostic>,
     pub(crate) sweep: SweepTable,
-    pub(crate) operations: operations::Operations,
+    pub operations: operations::Operations,
     /// What `[config]` has for real servers alone.
     pub(crate) server_lines: Vec<ConfigLine>,
     /// For each node.
-    pub(crate) troubles: Vec<Trouble>,
-    pub(crate) next_start: NextStart,
-    pub(crate) unknowns: Vec<unknown::Unknown>,
+    pub troubles: Vec<Trouble>,
+    pub next_start: NextStart,
+    pub unknowns: Vec<unknown::Unknown>,
     /// The file of `on-cluster`.
     pub(crate) cluster_text: Option<String>,
 }
 
 /// What will run a drill. Real servers have more directives and log lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Nodes {
+pub enum Nodes {
     BuiltIn,
     Real,
 }

@@ -10,8 +10,8 @@ use ipnet::IpNet;
 /// `10.1.`. In a host, `*` matches any characters.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZoneRule {
-    pub(crate) name: String,
-    pub(crate) patterns: Vec<String>,
+    pub name: String,
+    pub patterns: Vec<String>,
 }
 
 /// The text is not a valid `--zone` value.
@@ -50,7 +50,7 @@ impl std::str::FromStr for ZoneRule {
 }
 
 impl ZoneRule {
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.name
     }
 
@@ -58,7 +58,7 @@ impl ZoneRule {
     ///
     /// # Errors
     /// The first pattern without a node.
-    pub(crate) fn find(&self, nodes: &[NodeNames<'_>]) -> Result<BTreeSet<usize>, &str> {
+    pub fn find(&self, nodes: &[NodeNames<'_>]) -> Result<BTreeSet<usize>, &str> {
         let mut found = BTreeSet::new();
         for pattern in &self.patterns {
             let matching = (0..nodes.len()).filter(|node| nodes[*node].matches(pattern));
@@ -74,17 +74,17 @@ impl ZoneRule {
 
 /// How people refer to a node.
 #[derive(Clone, Copy)]
-pub(crate) struct NodeNames<'a> {
+pub struct NodeNames<'a> {
     /// In the drill.
-    pub(crate) name: &'a str,
-    pub(crate) ip: Option<IpAddr>,
-    pub(crate) port: u16,
-    pub(crate) hostname: Option<&'a str>,
+    pub name: &'a str,
+    pub ip: Option<IpAddr>,
+    pub port: u16,
+    pub hostname: Option<&'a str>,
 }
 
 impl NodeNames<'_> {
     /// Whether a pattern of [`ZoneRule`] means this node.
-    pub(crate) fn matches(self, pattern: &str) -> bool {
+    pub fn matches(self, pattern: &str) -> bool {
         if let Ok(network) = pattern.parse::<IpNet>() {
             return self.ip.is_some_and(|ip| network.contains(&ip));
         }

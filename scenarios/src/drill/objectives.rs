@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use indexmap::IndexMap;
-use redrill_reports::sweep::{Goal, GoalStatistic, PERIODS};
+use redrill_reports::goal::{Goal, GoalStatistic, PERIODS};
 use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic, Unit};
 
 use super::expectations;
@@ -13,7 +13,7 @@ use super::units::{Duration, FromText, ParseError};
 const USAGE: &str = "write limits such as \"write-gap p99 < 10s, false-failovers < 0.01/day\"";
 
 /// Parses one or more objectives separated by commas.
-pub(crate) fn parse(text: &str) -> Result<Vec<Goal>, ParseError> {
+pub fn parse(text: &str) -> Result<Vec<Goal>, ParseError> {
     let mut goals = Vec::new();
     let mut start = 0;
     for piece in text.split(',') {
@@ -63,7 +63,7 @@ fn goal(text: &str) -> Result<Goal, ParseError> {
 }
 
 /// What follows the name of a measure: a rate, or an upper limit as in `[expect]`.
-pub(crate) fn upper_limit(text: &str, measure: Measure) -> Result<Goal, ParseError> {
+pub fn upper_limit(text: &str, measure: Measure) -> Result<Goal, ParseError> {
     let (comparison, symbol) = expectations::comparison(text, USAGE)?;
     let (written, bound_text) = (text[..symbol.start].trim(), text[symbol.end..].trim());
     let comparison = match comparison {
@@ -109,7 +109,7 @@ pub(crate) fn upper_limit(text: &str, measure: Measure) -> Result<Goal, ParseErr
     })
 }
 
-pub(crate) fn name_in(text: &str) -> Range<usize> {
+pub fn name_in(text: &str) -> Range<usize> {
     let start = text.len() - text.trim_start().len();
     let end = text[start..]
         .find(|letter: char| letter.is_whitespace() || "<>=!".contains(letter))

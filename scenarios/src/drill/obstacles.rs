@@ -38,7 +38,7 @@ impl Obstacle {
 }
 
 /// States that the loss of some masters leaves no majority.
-pub(crate) fn no_majority_text(voters: usize, lost: usize) -> String {
+pub fn no_majority_text(voters: usize, lost: usize) -> String {
     match (voters, lost) {
         (1, _) => "with 1 master, nobody is left to vote for a replica".to_owned(),
         (_, 1) => format!("with {voters} masters, losing one leaves no majority"),

@@ -3,24 +3,24 @@
 use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Operations {
+pub struct Operations {
     /// For each `redis-cli` that does not run in a pod, such as those for a user and for TLS.
-    pub(crate) cli_options: Vec<String>,
-    pub(crate) config_command: ConfigCommand,
-    pub(crate) config_file: ConfigFile,
-    pub(crate) runs_in: RunsIn,
+    pub cli_options: Vec<String>,
+    pub config_command: ConfigCommand,
+    pub config_file: ConfigFile,
+    pub runs_in: RunsIn,
     /// The directives on the command line of the servers. They override the file.
-    pub(crate) arguments: Vec<String>,
+    pub arguments: Vec<String>,
     /// By node, if it is not the port plus 10,000.
-    pub(crate) bus_ports: BTreeMap<String, u16>,
+    pub bus_ports: BTreeMap<String, u16>,
     /// The only source of the settings, if no node has confirmed them for itself.
-    pub(crate) settings_from: Option<String>,
+    pub settings_from: Option<String>,
     /// Whether the real cluster has an outage that no run can have.
-    pub(crate) is_down: bool,
+    pub is_down: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum ConfigCommand {
+pub enum ConfigCommand {
     #[default]
     Available,
     /// The new name is a secret, so no drill has it.
@@ -29,7 +29,7 @@ pub(crate) enum ConfigCommand {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum ConfigFile {
+pub enum ConfigFile {
     #[default]
     Writable,
     /// Also one that a tool writes again.
@@ -42,7 +42,7 @@ pub(crate) enum ConfigFile {
 }
 
 impl ConfigFile {
-    pub(crate) const fn word(self) -> &'static str {
+    pub const fn word(self) -> &'static str {
         match self {
             Self::Writable => "writable",
             Self::ReadOnly => "read-only",
@@ -55,19 +55,19 @@ impl ConfigFile {
 
 /// Pods have `[supervisor]` instead.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) enum RunsIn {
+pub enum RunsIn {
     #[default]
     Host,
     Container,
 }
 
 impl Operations {
-    pub(crate) fn has_config(&self) -> bool {
+    pub fn has_config(&self) -> bool {
         self.config_command != ConfigCommand::Disabled
     }
 
     /// Whether the next start takes this directive from the command line.
-    pub(crate) fn is_argument(&self, directive: &str) -> bool {
+    pub fn is_argument(&self, directive: &str) -> bool {
         self.config_file == ConfigFile::None || self.arguments.iter().any(|name| name == directive)
     }
 }
@@ -75,9 +75,9 @@ impl Operations {
 /// How we have reached a real node, if that differs from its address in the cluster. No drill has this, because it holds
 /// only on the machine that has asked.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Reached {
-    pub(crate) host: String,
-    pub(crate) port: u16,
+pub struct Reached {
+    pub host: String,
+    pub port: u16,
     /// If the node has moved, so that the others must use this address too.
-    pub(crate) new_ip: Option<std::net::IpAddr>,
+    pub new_ip: Option<std::net::IpAddr>,
 }

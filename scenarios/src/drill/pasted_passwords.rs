@@ -6,7 +6,7 @@ use redrill_sim::scenario::passwords::is_directive;
 const BEFORE_PASSWORD: [&str; 5] = ["-a", "setuser", "user", "hello", "auth2"];
 
 /// Replaces the rest of each line by stars, from where a password can begin. The result has the length of `text`.
-pub(crate) fn hidden(text: &str) -> String {
+pub fn hidden(text: &str) -> String {
     let mut hidden = String::with_capacity(text.len());
     let mut is_value = false;
     for line in text.split_inclusive('\n') {

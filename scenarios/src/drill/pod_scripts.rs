@@ -20,13 +20,13 @@ fn quoted(word: &str) -> String {
 }
 
 /// The program with its options, such as a port or those for TLS.
-pub(crate) fn cli(names: &Names) -> String {
+pub fn cli(names: &Names) -> String {
     let words = names.cli.as_deref().unwrap_or("redis-cli");
     Vec::from_iter(words.split_whitespace().map(quoted)).join(" ")
 }
 
 /// The assignment that gives the program its password. `valkey-cli` reads this variable too.
-pub(crate) fn password(names: &Names) -> Option<String> {
+pub fn password(names: &Names) -> Option<String> {
     let from = names.password_from.as_deref()?;
     let is_variable = from
         .chars()
@@ -48,7 +48,7 @@ fn script(names: &Names, body: &str) -> String {
 
 /// See `PreStop::Failover`. The addresses are those of `CLUSTER NODES`: behind a sidecar proxy, `INFO` has only that of the
 /// proxy. A failover that is refused or times out is tried again, but not for so long that the shutdown loses its time.
-pub(crate) fn failover(names: &Names) -> String {
+pub fn failover(names: &Names) -> String {
     let cli = cli(names);
     let body = format!(
         r#"table() {{ {cli} CLUSTER NODES; }}
@@ -80,7 +80,7 @@ done"#
 }
 
 /// `None` if a TCP connection is all that is checked.
-pub(crate) fn probe(names: &Names, checks: &[Check]) -> Option<String> {
+pub fn probe(names: &Names, checks: &[Check]) -> Option<String> {
     let cli = cli(names);
     let tests = Vec::from_iter(checks.iter().filter_map(|check| {
         Some(match check {

@@ -9,7 +9,7 @@ use super::source::Sources;
 use super::tree::{self, Table, Value};
 
 /// The keys of a valid drill, with the overrides applied. Paths are absolute, so that it works in any folder.
-pub(crate) fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::Table {
+pub fn resolved(shown: &str, text: &str, overrides: &[String]) -> toml::Table {
     keys_after(super::assembly::assemble, shown, text, overrides)
 }
 

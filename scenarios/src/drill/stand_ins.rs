@@ -3,8 +3,8 @@
 use redrill_sim::scenario::passwords;
 use toml::{Table, Value};
 
-pub(crate) const FIRST: &str = "password-1";
-pub(crate) const SECOND: &str = "password-2";
+pub const FIRST: &str = "password-1";
+pub const SECOND: &str = "password-2";
 
 /// Replaces the passwords of a drill by `password-1`, `password-2` and so on. Equal ones stay equal, so the same nodes
 /// and clients can authenticate as before.

@@ -3,8 +3,8 @@
 
 use std::ops::Range;
 
+use redrill_reports::goal::Goal;
 use redrill_reports::summary::ON_CLUSTER;
-use redrill_reports::sweep::Goal;
 use redrill_sim::scenario::passwords;
 
 use super::diagnostic::{Diagnostics, Draft};

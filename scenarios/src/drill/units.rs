@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use redrill_reports::sweep::PERIODS;
+use redrill_reports::goal::PERIODS;
 
 pub(crate) use redrill_sim::words::{duration_text, number_text};
 
@@ -14,11 +14,11 @@ pub(crate) const SECOND_US: u64 = 1_000_000;
 
 /// An error in the text of a value, with its position.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ParseError {
+pub struct ParseError {
     /// Byte range in the text; `None` means the whole text.
-    pub(crate) range: Option<Range<usize>>,
-    pub(crate) message: String,
-    pub(crate) label: String,
+    pub range: Option<Range<usize>>,
+    pub message: String,
+    pub label: String,
     pub(crate) help: Option<String>,
 }
 
@@ -61,14 +61,14 @@ pub(crate) trait FromText: Sized {
 
 /// A duration, microseconds.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Duration {
-    pub(crate) us: u64,
+pub struct Duration {
+    pub us: u64,
 }
 
 /// A signed duration, microseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Jump {
-    pub(crate) us: i64,
+    pub us: i64,
 }
 
 /// A rate per second.
@@ -85,8 +85,8 @@ pub(crate) struct Bandwidth {
 
 /// An amount of bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Size {
-    pub(crate) bytes: u64,
+pub struct Size {
+    pub bytes: u64,
 }
 
 impl FromText for Duration {
@@ -198,7 +198,7 @@ impl FromText for Size {
 }
 
 /// Parses a duration without a sign, microseconds.
-pub(crate) fn duration_us(text: &str) -> Result<f64, ParseError> {
+pub fn duration_us(text: &str) -> Result<f64, ParseError> {
     const UNITS: &[(&str, f64)] = &[
         ("us", 1.0),
         ("µs", 1.0),

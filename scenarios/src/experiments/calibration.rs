@@ -80,18 +80,14 @@ fn simulate(
     })?;
     let cast = cast(&cell.experiment);
     let ended = std::sync::Mutex::new(std::collections::BTreeMap::new());
-    let outcome = drill
-        .without_repairs()
-        .seeds(seeds)
-        .jobs(jobs)
-        .simulate(&|run| {
-            let shown = run.trace.zip(run.findings).and_then(|(trace, findings)| {
-                let lost = findings.ledger.lost.len() as u64;
-                trial(trace, &cast, lost)
-            });
-            let mut ended = (ended.lock()).unwrap_or_else(std::sync::PoisonError::into_inner);
-            ended.insert(run.summary.seed, shown);
+    let outcome = drill.seeds(seeds).jobs(jobs).simulate(&|run| {
+        let shown = run.trace.zip(run.findings).and_then(|(trace, findings)| {
+            let lost = findings.ledger.lost.len() as u64;
+            trial(trace, &cast, lost)
         });
+        let mut ended = (ended.lock()).unwrap_or_else(std::sync::PoisonError::into_inner);
+        ended.insert(run.summary.seed, shown);
+    });
     let outcome = outcome.map_err(|why| CalibrationError::NothingRan {
         cell: cell.name.clone(),
         why,

@@ -4,7 +4,7 @@ pub(crate) mod bench;
 mod breaking_point;
 pub mod calibration;
 mod remedies;
-pub mod sweep;
+pub(crate) mod sweep;
 pub(crate) mod trials;
 pub(crate) mod tuning;
 pub mod upgrade;

@@ -15,7 +15,6 @@ use serde::Serialize;
 use tiny_sort::stable::sort_by_key;
 
 /// At most this many shards are upgraded, so that a large cluster does not take longer.
-#[doc(hidden)]
 pub const SHARDS: usize = 3;
 
 /// The cluster is left alone before the first restart, µs.

@@ -7,7 +7,7 @@
 //! | 2 | gave each seed to 48 drills in a row |
 //! | up to 4 | saved the commands of its programs, which can contain secrets |
 
-use super::{HuntReport, SCHEMA_VERSION};
+use super::report::{HuntReport, SCHEMA_VERSION};
 
 const DRILLS_PER_SEED_IN_VERSION_2: u64 = 48;
 

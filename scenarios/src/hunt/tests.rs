@@ -303,7 +303,7 @@ fn a_rare_race_is_blamed_on_the_fix_that_changes_the_run_last() {
         .in_servers(Servers::Released)
         .case(seed);
     let drill = crate::Drill::parse(&case.text()).unwrap().seed(seed);
-    let summary = drill.without_repairs().simulate(&|_| {}).unwrap().summary;
+    let summary = drill.simulate(&|_| {}).unwrap().summary;
     let words = &summary.runs[0].violations[0].words;
     assert!(
         words.contains("The likeliest cause is the known bug redis-15472"),

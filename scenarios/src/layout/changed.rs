@@ -13,7 +13,7 @@ impl Layout {
     ///
     /// # Errors
     /// Why the new cluster is invalid.
-    pub(crate) fn with_nodes(&self, change: impl FnOnce(&mut Nodes)) -> Result<Self, String> {
+    pub fn with_nodes(&self, change: impl FnOnce(&mut Nodes)) -> Result<Self, String> {
         let mut nodes: Nodes = self
             .nodes()
             .iter()
@@ -56,7 +56,7 @@ impl Layout {
 
     /// # Errors
     /// Why the new cluster is invalid.
-    pub(crate) fn with_keys(&self, change: impl FnOnce(&mut Table)) -> Result<Self, String> {
+    pub fn with_keys(&self, change: impl FnOnce(&mut Table)) -> Result<Self, String> {
         let mut keys = self.keys.clone();
         change(&mut keys);
         self.read_again(keys)
@@ -74,7 +74,7 @@ impl Layout {
     ///
     /// # Errors
     /// Why the new cluster is invalid.
-    pub(crate) fn with_hosts(&self, hosts: &BTreeMap<String, String>) -> Result<Self, String> {
+    pub fn with_hosts(&self, hosts: &BTreeMap<String, String>) -> Result<Self, String> {
         let (known, zones) = (
             &self.scenario.deployment.hosts,
             &self.scenario.cluster.zones,
@@ -106,7 +106,7 @@ impl Layout {
     }
 
     /// Whether a StatefulSet runs the node.
-    pub(crate) fn is_pod(&self, node: usize) -> bool {
+    pub fn is_pod(&self, node: usize) -> bool {
         self.scenario.deployment.stateful_set_of(node).is_some()
     }
 
@@ -114,7 +114,7 @@ impl Layout {
     ///
     /// # Errors
     /// Why the new cluster is invalid.
-    pub(crate) fn with_setting(
+    pub fn with_setting(
         &self,
         node: Option<&str>,
         name: &str,
@@ -217,7 +217,7 @@ fn node_keys(
 }
 
 /// The tables with this name, which a drill may write as one or as a list.
-pub(crate) fn tables<'k>(keys: &'k mut Table, name: &str) -> Vec<&'k mut Table> {
+pub fn tables<'k>(keys: &'k mut Table, name: &str) -> Vec<&'k mut Table> {
     match keys.get_mut(name) {
         Some(Value::Table(table)) => vec![table],
         Some(Value::Array(all)) => all.iter_mut().filter_map(Value::as_table_mut).collect(),

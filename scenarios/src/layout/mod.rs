@@ -3,9 +3,9 @@
 //! The keys of the drill are the truth, and all else is read from them. So a layout can always be written to a file,
 //! which gives the same runs.
 
-pub(crate) mod changed;
-pub(crate) mod logins;
-pub(crate) mod real_names;
+pub mod changed;
+pub mod logins;
+pub mod real_names;
 mod state;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,46 +27,42 @@ use crate::drill::{Condition, DrillFile, NextStart, Trouble, is_of_cluster};
 use crate::run::servers::RealServers;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Layout {
+pub struct Layout {
     keys: Table,
     servers: RealServers,
     /// By node, the host that `--host` gives it.
     hosts: BTreeMap<String, String>,
-    pub(crate) operations: Operations,
-    pub(crate) scenario: Scenario,
-    pub(crate) troubles: Vec<Trouble>,
-    pub(crate) next_start: NextStart,
-    pub(crate) unknowns: Vec<Unknown>,
+    pub operations: Operations,
+    pub scenario: Scenario,
+    pub troubles: Vec<Trouble>,
+    pub next_start: NextStart,
+    pub unknowns: Vec<Unknown>,
     /// Most layouts are only simulated, so it is filled when it is first asked.
     state: OnceLock<State>,
     /// Empty unless the result is for people who know the real nodes.
-    pub(crate) real_names: RealNames,
+    pub real_names: RealNames,
     /// By name, the nodes that have just answered at another address than their own.
-    pub(crate) reached: BTreeMap<String, Reached>,
+    pub reached: BTreeMap<String, Reached>,
 }
 
 /// A host or a zone.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Place {
+pub struct Place {
     /// `host` or `zone`.
-    pub(crate) kind: &'static str,
-    pub(crate) name: Sentence,
-    pub(crate) nodes: BTreeSet<usize>,
+    pub kind: &'static str,
+    pub name: Sentence,
+    pub nodes: BTreeSet<usize>,
 }
 
 /// The nodes of a layout, to change them.
-pub(crate) type Nodes = Vec<(NodeSpec, Trouble)>;
+pub type Nodes = Vec<(NodeSpec, Trouble)>;
 
 impl Layout {
     /// `rules` name the hosts that the addresses do not tell.
     ///
     /// # Errors
     /// A rule that matches no node.
-    pub(crate) fn of(
-        mut keys: Table,
-        servers: &RealServers,
-        rules: &[ZoneRule],
-    ) -> Result<Self, String> {
+    pub fn of(mut keys: Table, servers: &RealServers, rules: &[ZoneRule]) -> Result<Self, String> {
         keys.retain(|key, _| is_of_cluster(key));
         let mut layout = Self::read(keys, servers.without_clients(), BTreeMap::new())?;
         layout.hosts = given_hosts(&layout.scenario, rules)?;
@@ -97,17 +93,17 @@ impl Layout {
     }
 
     /// Whether its drill said nothing about a cluster.
-    pub(crate) fn is_default(&self) -> bool {
+    pub fn is_default(&self) -> bool {
         self.keys.is_empty()
     }
 
     /// Whether the value of a key such as `config.save` is unknown.
-    pub(crate) fn has_unknown(&self, key: &str) -> bool {
+    pub fn has_unknown(&self, key: &str) -> bool {
         self.unknowns.iter().any(|fact| fact.has_key(key))
     }
 
     /// Whether a node is known to run with its value of a directive.
-    pub(crate) fn is_certain(&self, node: usize, directive: &str) -> bool {
+    pub fn is_certain(&self, node: usize, directive: &str) -> bool {
         let name = self.name(node);
         let own = self
             .keys
@@ -120,24 +116,24 @@ impl Layout {
     }
 
     /// Whether it is a real cluster whose version is only assumed.
-    pub(crate) fn lacks_engine(&self) -> bool {
+    pub fn lacks_engine(&self) -> bool {
         (!self.keys.contains_key("engine") || self.has_unknown("engine"))
             && self.nodes().iter().any(|spec| spec.id.is_some())
     }
 
-    pub(crate) fn has_own_nodes(&self) -> bool {
+    pub fn has_own_nodes(&self) -> bool {
         self.keys.contains_key("cluster")
     }
 
     /// As a file for `on-cluster`, without the passwords.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let mut keys = self.keys.clone();
         crate::drill::stand_ins::replace_passwords(&mut keys);
         keys.to_string()
     }
 
     /// A drill as a file that goes with [`Self::text`], also without the passwords.
-    pub(crate) fn text_of(&self, drill: NewDrill) -> String {
+    pub fn text_of(&self, drill: NewDrill) -> String {
         drill.with_stand_ins(self.keys.clone()).text()
     }
 
@@ -145,7 +141,7 @@ impl Layout {
     ///
     /// # Errors
     /// Why it is invalid.
-    pub(crate) fn scenario_of(&self, name: &str, drill: &NewDrill) -> Result<Scenario, String> {
+    pub fn scenario_of(&self, name: &str, drill: &NewDrill) -> Result<Scenario, String> {
         let file = DrillFile::new(name, name, drill.clone().with_keys(&self.keys).text());
         Ok(self
             .servers
@@ -154,45 +150,45 @@ impl Layout {
             .scenario)
     }
 
-    pub(crate) const fn keys(&self) -> &Table {
+    pub const fn keys(&self) -> &Table {
         &self.keys
     }
 
-    pub(crate) const fn servers(&self) -> &RealServers {
+    pub const fn servers(&self) -> &RealServers {
         &self.servers
     }
 
-    pub(crate) fn nodes(&self) -> &[NodeSpec] {
+    pub fn nodes(&self) -> &[NodeSpec] {
         &self.scenario.cluster.nodes
     }
 
-    pub(crate) fn name(&self, node: usize) -> &str {
+    pub fn name(&self, node: usize) -> &str {
         &self.nodes()[node].name
     }
 
-    pub(crate) fn find(&self, name: &str) -> Option<usize> {
+    pub fn find(&self, name: &str) -> Option<usize> {
         self.nodes().iter().position(|it| it.name == name)
     }
 
     /// The nodes that a condition is true for.
-    pub(crate) fn all(&self, is_meant: impl Fn(usize) -> bool) -> Vec<usize> {
+    pub fn all(&self, is_meant: impl Fn(usize) -> bool) -> Vec<usize> {
         (0..self.nodes().len()).filter(|it| is_meant(*it)).collect()
     }
 
-    pub(crate) fn names(&self, nodes: &[usize]) -> Vec<&str> {
+    pub fn names(&self, nodes: &[usize]) -> Vec<&str> {
         nodes.iter().map(|it| self.name(*it)).collect()
     }
 
-    pub(crate) fn runs(&self, node: usize) -> bool {
+    pub fn runs(&self, node: usize) -> bool {
         self.troubles[node].condition.is_none_or(Condition::runs)
     }
 
-    pub(crate) fn running(&self) -> Vec<usize> {
+    pub fn running(&self) -> Vec<usize> {
         self.all(|it| self.runs(it))
     }
 
     /// By node, the index of its shard in [`Self::masters`].
-    pub(crate) fn shards(&self) -> Vec<Option<usize>> {
+    pub fn shards(&self) -> Vec<Option<usize>> {
         let masters = self.masters();
         let master = |(node, spec): (usize, &NodeSpec)| spec.replica_of.unwrap_or(node);
         let of_nodes = self.nodes().iter().enumerate().map(master);
@@ -201,36 +197,36 @@ impl Layout {
             .collect()
     }
 
-    pub(crate) fn is_well(&self, node: usize) -> bool {
+    pub fn is_well(&self, node: usize) -> bool {
         let trouble = &self.troubles[node];
         trouble.condition.is_none() && !trouble.is_cut_off
     }
 
     /// Whether it is a replica that has never synced.
-    pub(crate) fn lacks_data(&self, node: usize) -> bool {
+    pub fn lacks_data(&self, node: usize) -> bool {
         self.troubles[node]
             .condition
             .is_some_and(Condition::lacks_data)
     }
 
     /// The masters with slots, in the order of these.
-    pub(crate) fn masters(&self) -> Vec<usize> {
+    pub fn masters(&self) -> Vec<usize> {
         let mut masters = Vec::from_iter(self.scenario.cluster.masters());
         sort_by_key(&mut masters, |it| self.nodes()[*it].slots.iter().min());
         masters
     }
 
-    pub(crate) fn running_replicas_of(&self, master: usize) -> Vec<usize> {
+    pub fn running_replicas_of(&self, master: usize) -> Vec<usize> {
         self.all(|node| self.runs(node) && self.nodes()[node].replica_of == Some(master))
     }
 
     /// Those that run and are in sync.
-    pub(crate) fn replicas_of(&self, master: usize) -> Vec<usize> {
+    pub fn replicas_of(&self, master: usize) -> Vec<usize> {
         self.all(|it| self.nodes()[it].replica_of == Some(master) && self.is_well(it))
     }
 
     /// Whether a plan can count on it for a failover.
-    pub(crate) fn may_stand(&self, node: usize) -> bool {
+    pub fn may_stand(&self, node: usize) -> bool {
         self.is_well(node) && self.state().may_stand(node)
     }
 
@@ -247,7 +243,7 @@ impl Layout {
             .or_else(|| Some(spec.ip?.to_string().into()))
     }
 
-    pub(crate) fn places(&self) -> Vec<Place> {
+    pub fn places(&self) -> Vec<Place> {
         let zones = &self.scenario.cluster.zones;
         let mut places: indexmap::IndexMap<(&'static str, Sentence), BTreeSet<usize>> =
             indexmap::IndexMap::new();
@@ -278,7 +274,7 @@ impl Layout {
             .collect()
     }
 
-    pub(crate) fn placed(&self) -> Vec<PlacedNode> {
+    pub fn placed(&self) -> Vec<PlacedNode> {
         let shards = self.shards();
         let placed = self.nodes().iter().enumerate().map(|(node, spec)| {
             let hostname = self.scenario.config_of(node).announce_hostname.as_deref();

@@ -14,7 +14,7 @@ use super::Layout;
 impl Layout {
     /// Its scripts and tables then name real nodes as people know them. Layouts that are made from it keep these names,
     /// also if a change gives a node another id.
-    pub(crate) fn with_real_names(mut self) -> Self {
+    pub fn with_real_names(mut self) -> Self {
         if self.is_imported() {
             let nodes: Vec<_> = (0..self.nodes().len())
                 .map(|node| self.identity(node))
@@ -66,7 +66,7 @@ impl Layout {
 }
 
 /// The same scenario with other names for its nodes, so that its runs say the real ones. It must have no weather.
-pub(crate) fn with_real_names(scenario: &Scenario, names: &RealNames) -> Option<Scenario> {
+pub fn with_real_names(scenario: &Scenario, names: &RealNames) -> Option<Scenario> {
     let mut renamed = scenario.clone();
     for node in &mut renamed.cluster.nodes {
         node.name = names.of(&node.name).to_owned();

@@ -9,7 +9,7 @@ use super::Layout;
 use crate::drill::Condition;
 
 impl Layout {
-    pub(crate) fn state(&self) -> &State {
+    pub fn state(&self) -> &State {
         self.state.get_or_init(|| {
             let mut state = State::at_start(&self.scenario);
             for (node, member) in state.members.iter_mut().enumerate() {
@@ -72,7 +72,7 @@ impl Layout {
     }
 
     /// With the settings that its runs assume.
-    pub(crate) fn needed_replicas(&self, master: usize) -> usize {
+    pub fn needed_replicas(&self, master: usize) -> usize {
         let settings = Settings::read(|name| self.scenario.config_of(master).get(name));
         // A drill has each setting.
         settings.needed_replicas().unwrap_or_default()

@@ -35,10 +35,12 @@ impl FinishedRun<'_> {
     pub fn report(&self) -> Option<String> {
         self.report_at(None)
     }
+}
 
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl FinishedRun<'_> {
     /// With a time of the drill, the page opens at that.
-    #[doc(hidden)]
-    #[must_use]
     pub fn report_at(&self, opens_ms: Option<u32>) -> Option<String> {
         let explanations = explanations(std::slice::from_ref(self.summary));
         let report = self.report_data(&explanations)?;
@@ -50,7 +52,6 @@ impl FinishedRun<'_> {
     }
 
     /// What its report contains; `None` if the run was aborted.
-    #[must_use]
     pub fn report_data<'b>(&'b self, explanations: &'b [String]) -> Option<RunReport<'b>> {
         Some(RunReport {
             outcome: Assessment::new([self.summary], self.expectations).outcome(),

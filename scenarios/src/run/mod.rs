@@ -10,6 +10,7 @@ pub mod memory;
 pub(crate) mod outcome;
 pub(crate) mod program;
 pub(crate) mod servers;
+#[cfg(any(feature = "experiments", feature = "hunt"))]
 pub(crate) mod shard;
 
 pub use error::RunDrillError;

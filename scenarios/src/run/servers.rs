@@ -73,35 +73,8 @@ impl RealServers {
         Ok(self)
     }
 
-    /// Adds an unmodified program as a client, in simulated time. It finds the cluster in `REDRILL_URL`, and gets `SIGTERM`
-    /// when the drill is over. The command is split into words as by a shell, but no shell runs it.
-    ///
-    /// # Errors
-    /// [`InvalidDrill`] if there is no such program, or if it cannot be simulated.
-    pub fn client(mut self, command: &str) -> Result<Self, InvalidDrill> {
-        let client = ClientCommand::parse(command, self.clients.len() + 1)
-            .map_err(|error| refused(&error.to_string()))?;
-        self.arguments
-            .extend(["--client".to_owned(), format!("{} ...", client.name)]);
-        self.clients.push(client);
-        Ok(self)
-    }
-
     pub(crate) const fn client_count(&self) -> usize {
         self.clients.len()
-    }
-
-    /// For each [client](Self::client), a hash of its command and of the files that this names.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn client_hashes(&self) -> Vec<String> {
-        self.clients.iter().map(ClientCommand::hash).collect()
-    }
-
-    /// The files that the commands of the clients name.
-    #[doc(hidden)]
-    pub fn client_files(&self) -> impl Iterator<Item = &Path> {
-        self.clients.iter().flat_map(ClientCommand::files)
     }
 
     pub(crate) fn without_clients(&self) -> Self {
@@ -114,18 +87,6 @@ impl RealServers {
         }
     }
 
-    #[must_use]
-    pub const fn is_empty(&self) -> bool {
-        self.arguments.is_empty()
-    }
-
-    /// The arguments of the command that choose these servers. The command of a client can contain secrets, so it is
-    /// shortened to `NAME ...`, with the name of its program.
-    #[must_use]
-    pub fn arguments(&self) -> &[String] {
-        &self.arguments
-    }
-
     /// For the first line of a saved drill, which cannot name servers by a key.
     pub(crate) fn how_to_run(&self, seed: u64) -> String {
         let options = [&["--seed".to_owned(), seed.to_string()], self.arguments()].concat();
@@ -133,13 +94,6 @@ impl RealServers {
             "Run this drill with {}.",
             command_line(&options).replace(char::is_control, " ")
         )
-    }
-
-    /// Whether it has more than clients.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn has_servers(&self) -> bool {
-        self.arguments.len() > 2 * self.clients.len()
     }
 
     /// Real servers have a world of their own, and programs need one with sockets.
@@ -205,4 +159,47 @@ impl RealServers {
 fn refused(why: &str) -> InvalidDrill {
     let (problem, way_out) = why.rsplit_once(". ").unwrap_or((why, "check the path"));
     InvalidDrill::one(Diagnostic::without_position(problem.to_owned(), way_out))
+}
+
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl RealServers {
+    /// Adds an unmodified program as a client, in simulated time. It finds the cluster in `REDRILL_URL`, and gets `SIGTERM`
+    /// when the drill is over. The command is split into words as by a shell, but no shell runs it.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if there is no such program, or if it cannot be simulated.
+    pub fn client(mut self, command: &str) -> Result<Self, InvalidDrill> {
+        let client = ClientCommand::parse(command, self.clients.len() + 1)
+            .map_err(|error| refused(&error.to_string()))?;
+        self.arguments
+            .extend(["--client".to_owned(), format!("{} ...", client.name)]);
+        self.clients.push(client);
+        Ok(self)
+    }
+
+    /// For each [client](Self::client), a hash of its command and of the files that this names.
+    pub fn client_hashes(&self) -> Vec<String> {
+        self.clients.iter().map(ClientCommand::hash).collect()
+    }
+
+    /// The files that the commands of the clients name.
+    pub fn client_files(&self) -> impl Iterator<Item = &Path> {
+        self.clients.iter().flat_map(ClientCommand::files)
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.arguments.is_empty()
+    }
+
+    /// The arguments of the command that choose these servers. The command of a client can contain secrets, so it is
+    /// shortened to `NAME ...`, with the name of its program.
+    pub fn arguments(&self) -> &[String] {
+        &self.arguments
+    }
+
+    /// Whether it has more than clients.
+    pub const fn has_servers(&self) -> bool {
+        self.arguments.len() > 2 * self.clients.len()
+    }
 }

@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-use redrill::reports::measures::{Because, Story, StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::{Event, FaultKind};
 use redrill_node::Fact;
+use redrill_reports::measures::{Because, Story, StoryEvent, StoryEventKind as Kind};
+use redrill_sim::trace::{Event, FaultKind};
 
 use crate::edit::Edit;
 use crate::log::Fault;

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill::sim::trace::{Event, Evidence, Operation, Trace};
 use redrill_node::Fact;
+use redrill_sim::trace::{Event, Evidence, Operation, Trace};
 
 #[derive(Default)]
 pub(crate) struct Descent {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrill::reports::measures::Because;
+use redrill_reports::measures::Because;
 
 use crate::case::Case;
 use crate::causes::{Finding, check};

@@ -1,6 +1,6 @@
 //! "To do" names only what a run has confirmed for that kind of cause: here, each remedy removes the harm of one drill.
 
-use redrill::reports::summary::{Asker, Label};
+use redrill_reports::summary::{Asker, Label};
 
 use crate::case::Case;
 use crate::run::Run;

@@ -1,6 +1,6 @@
 //! The drill of a run, with a cause removed. An edit gives `None` if a drill cannot say it, as for one fault of the weather.
 
-use redrill::sim::trace::Event;
+use redrill_sim::trace::Event;
 use toml::{Table, Value};
 
 use crate::run::{Run, parse, try_parse};
@@ -31,7 +31,6 @@ impl<'r> Edit<'r> {
         let text = self.keys.to_string();
         let drill = try_parse(&self.run.case, &text)
             .ok()?
-            .without_repairs()
             .jobs(1)
             .seed(self.run.case.seed);
         Some(Run::judge(

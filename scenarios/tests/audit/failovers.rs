@@ -1,6 +1,6 @@
 //! The failovers are the elections won, and each belongs to the step that led to it.
 
-use redrill::sim::trace::FaultKind;
+use redrill_sim::trace::FaultKind;
 
 use crate::log::{Fault, Win};
 use crate::result::{Failover, Step};

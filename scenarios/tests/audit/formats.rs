@@ -184,7 +184,7 @@ fn check_junit(run: &Run, junit: &str) {
 
 pub(crate) fn check_page(run: &Run) {
     let html = OnceLock::new();
-    let _ = redrill::replay(&run.trace, "redrill replay", &|finished| {
+    let _ = redrill::internal::replay(&run.trace, "redrill replay", &|finished| {
         html.set(finished.report().unwrap()).unwrap();
     });
     let pieces = html

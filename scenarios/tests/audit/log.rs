@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill::sim::network::Port;
-use redrill::sim::trace::{self, Event, FaultKind, Outcome, Phase, ProcessChange, Trace};
-use redrill::sim::weather::WeatherKind;
 use redrill_node::{Fact, NodeId};
+use redrill_sim::network::Port;
+use redrill_sim::trace::{self, Event, FaultKind, Outcome, Phase, ProcessChange, Trace};
+use redrill_sim::weather::WeatherKind;
 
 use crate::descent::Descent;
 use crate::span::Span;

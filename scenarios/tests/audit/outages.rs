@@ -1,6 +1,6 @@
 //! Each listed outage took place as it is described, and each one that the log proves is listed.
 
-use redrill::sim::trace::Outcome;
+use redrill_sim::trace::Outcome;
 
 use crate::actions::{DELETED_SLOTS, MOVED_SLOTS};
 use crate::log::{Operation, Win};

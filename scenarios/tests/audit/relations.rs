@@ -5,9 +5,9 @@ use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
 
 use proptest::prelude::*;
-use redrill::internal::rehearsal;
-use redrill::sim::trace_io;
 use redrill::sweep::{self, Sweep};
+use redrill_operate::rehearsal;
+use redrill_sim::trace_io;
 use serde_json::Value;
 
 use crate::log::Fault;
@@ -355,7 +355,7 @@ fn rehearsed(run: &Run) {
             .split(' ')
             .find(|word| word.ends_with(".toml"));
         let drill = redrill::Drill::from_file(folder.path().join(file.unwrap())).unwrap();
-        let direct = redrill::sim::run(drill.scenario(), 0, redrill::sim::WorldKind::Event);
+        let direct = redrill_sim::run(drill.scenario(), 0, redrill_sim::WorldKind::Event);
         check_row(run, row, &Run::judge(&run.case, direct.unwrap().trace));
     }
 }

@@ -4,11 +4,11 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use redrill::sim::WorldKind;
-use redrill::sim::scenario::StepExpectation;
-use redrill::sim::trace::{Event, Trace};
 use redrill::{Drill, Outcome};
 use redrill_node::Fact;
+use redrill_sim::WorldKind;
+use redrill_sim::scenario::StepExpectation;
+use redrill_sim::trace::{Event, Trace};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -44,7 +44,7 @@ pub(crate) fn try_parse(case: &Case, text: &str) -> Result<Drill, redrill::Inval
 pub(crate) fn parse(case: &Case, text: &str) -> Drill {
     let drill = try_parse(case, text);
     let drill = drill.unwrap_or_else(|error| panic!("seed {}: {error}", case.seed));
-    drill.without_repairs().jobs(1).seed(case.seed)
+    drill.jobs(1).seed(case.seed)
 }
 
 pub(crate) fn simulate(case: &Case, text: &str) -> Trace {
@@ -55,7 +55,7 @@ pub(crate) fn try_simulate(case: &Case, drill: &Drill) -> Option<Trace> {
     if case.server.is_none() {
         // `run_with` would repeat the run for each known bug.
         return Some(
-            redrill::sim::run(drill.scenario(), case.seed, WorldKind::Event)
+            redrill_sim::run(drill.scenario(), case.seed, WorldKind::Event)
                 .ok()?
                 .trace,
         );
@@ -73,7 +73,7 @@ impl Run {
     }
 
     pub(crate) fn judge(case: &Case, trace: Trace) -> Self {
-        let outcome = redrill::replay(&trace, "redrill replay", &|_| ());
+        let outcome = redrill::internal::replay(&trace, "redrill replay", &|_| ());
         let json = serde_json::to_value(&outcome.summary).unwrap();
         Self {
             case: case.clone(),

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use redrill::sim::trace::PauseKind;
+use redrill_sim::trace::PauseKind;
 
 use crate::span::Span;
 

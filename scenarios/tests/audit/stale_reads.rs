@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill::sim::trace::{Access, Returned};
-use redrill::sim::trace::{Event, Operation, Outcome, Trace};
+use redrill_sim::trace::{Access, Returned};
+use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 
 use crate::run::Run;
 

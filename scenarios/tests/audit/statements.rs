@@ -1,8 +1,8 @@
 //! Each figure and each name in an event of a story is that of the log. A time without a rule here is a contradiction too.
 
-use redrill::reports::measures::{StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::{Event, PauseKind, ProcessChange};
 use redrill_node::Fact;
+use redrill_reports::measures::{StoryEvent, StoryEventKind as Kind};
+use redrill_sim::trace::{Event, PauseKind, ProcessChange};
 
 use crate::run::Run;
 use crate::sentences::{self, Statement};

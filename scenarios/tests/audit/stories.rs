@@ -1,8 +1,8 @@
 //! Each outage and each lost write has one story, and each event of a story is in the log.
 
-use redrill::reports::measures::{Story, StoryEvent, StoryEventKind as Kind};
-use redrill::sim::trace::{Event, Outcome, Phase};
 use redrill_node::Fact;
+use redrill_reports::measures::{Story, StoryEvent, StoryEventKind as Kind};
+use redrill_sim::trace::{Event, Outcome, Phase};
 
 use crate::run::Run;
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use redrill::sim::scenario::StepExpectation;
+use redrill_sim::scenario::StepExpectation;
 use serde_json::Value;
 
 use crate::failovers::follows_healing;

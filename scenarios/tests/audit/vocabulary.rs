@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use proptest::strategy::ValueTree;
 use redrill::Drill;
 use redrill::internal::{selector_words, tables};
-use redrill::sim::scenario::Measure;
 use redrill_sim::fault::FAULTS;
 use redrill_sim::fault::syntax::Type;
+use redrill_sim::scenario::Measure;
 use toml::Value;
 
 const DRILLS: u64 = 1500;

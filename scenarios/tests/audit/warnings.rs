@@ -1,6 +1,6 @@
 //! A run never refutes what a warning has said before it.
 
-use redrill::TextStyle;
+use redrill::internal::TextStyle;
 
 use crate::result::{list, number};
 use crate::run::{Run, parse};

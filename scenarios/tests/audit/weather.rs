@@ -1,7 +1,7 @@
 //! The same fault as a step and as weather gives the same outages, gaps and losses.
 
-use redrill::sim::scenario::StallKind;
-use redrill::sim::trace::FaultKind;
+use redrill_sim::scenario::StallKind;
+use redrill_sim::trace::FaultKind;
 use serde_json::{Value, json};
 
 use crate::actions::WEATHER;

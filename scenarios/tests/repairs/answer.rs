@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::slice;
 
-use redrill::internal::{Diagnosis, Examined, Scripts};
-use redrill::reports::diagnostics::{self, CopyRow, Diagnostic, Screen, View};
 use redrill_node::NodeId;
+use redrill_operate::{Diagnosis, Examined, Scripts};
+use redrill_reports::diagnostics::{self, CopyRow, Diagnostic, Screen, View};
 use toml::Table;
 
 use crate::cluster::Cluster;

@@ -1,6 +1,6 @@
 //! Runs a case until its operator acts. The seed repeats, so each way out begins with the same broken cluster.
 
-use redrill::sim::scenario::{StepAction, Trigger};
+use redrill_sim::scenario::{StepAction, Trigger};
 
 use crate::case::Case;
 use crate::cluster::{Cluster, steer};

@@ -1,7 +1,7 @@
 //! A cluster that breaks, and the operator who finds it.
 
-use redrill::sim::scenario::{ClientSpec, Keys, Scenario, StepAction, Workload};
 use redrill::{Drill, RealServers};
+use redrill_sim::scenario::{ClientSpec, Keys, Scenario, StepAction, Workload};
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;

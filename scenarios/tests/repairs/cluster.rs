@@ -5,14 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
-use redrill::sim::dead_ends::unwritable;
-use redrill::sim::live::{Controls, Progress, Setup, run_steered};
-use redrill::sim::scenario::{
-    CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
-};
-use redrill::sim::state::{ClusterState, NodeState};
-use redrill::sim::trace::{Event, NodeInfo, ProcessChange, Record};
 use redrill_node::NodeId;
+use redrill_sim::dead_ends::unwritable;
+use redrill_sim::live::{Controls, Progress, Setup, run_steered};
+use redrill_sim::scenario::{CrashKind, NodeChange, Scenario, Selector, Step, StepAction, Trigger};
+use redrill_sim::state::{ClusterState, NodeState};
+use redrill_sim::trace::{Event, NodeInfo, ProcessChange, Record};
 
 /// A held node that the drill starts runs for at most so long.
 const HOLD_US: u64 = 10_000;

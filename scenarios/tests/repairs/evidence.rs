@@ -1,10 +1,10 @@
 //! What an operator can collect from a broken cluster.
 
-use redrill::import::{
+use redrill_node::Slot;
+use redrill_operate::Material;
+use redrill_operate::import::{
     HOST_SETTINGS, ImportError, NodeAnswers, RealCluster, RunningNodes, settings,
 };
-use redrill::internal::Material;
-use redrill_node::Slot;
 use serde::{Deserialize, Serialize};
 
 use crate::case::Case;

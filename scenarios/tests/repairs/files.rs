@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill::sim::scenario::{CrashKind, Selector, StepAction};
 use redrill_node::NodeId;
+use redrill_sim::scenario::{CrashKind, Selector, StepAction};
 
 use crate::broken::Past;
 use crate::case::Case;

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill::sim::scenario::CrashKind;
+use redrill_sim::scenario::CrashKind;
 
 use crate::answer::Answer;
 use crate::broken::Past;

@@ -42,7 +42,7 @@ use std::collections::BTreeMap;
 use std::env;
 use std::path::Path;
 
-use redrill::sim::in_parallel;
+use redrill_sim::in_parallel;
 use redrill_testing::{Generated, OpenFailures, parse_seeds, sample};
 
 use case::Case;

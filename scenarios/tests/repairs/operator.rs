@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
-use redrill::sim::scenario::CrashKind;
+use redrill_sim::scenario::CrashKind;
 
 use crate::answer::{Answer, IF_WIPED, Repair, Step, one_line};
 use crate::broken::{Broken, REACTION_MS};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use redrill::sim::scenario::CrashKind;
+use redrill_sim::scenario::CrashKind;
 
 use crate::case::Case;
 use crate::cluster::{Cluster, appendonly_of_next_start};

@@ -2,8 +2,8 @@
 
 use redrill::RealServers;
 use redrill::hunt::{Hunt, Servers};
-use redrill::sim::scenario::Scenario;
 use redrill_node::Engine;
+use redrill_sim::scenario::Scenario;
 use redrill_testing::Dice;
 use toml::{Table, Value};
 

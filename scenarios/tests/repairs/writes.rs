@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill::sim::trace::{Event, Outcome, ProcessChange};
 use redrill_node::{Slot, key_digest};
+use redrill_sim::trace::{Event, Outcome, ProcessChange};
 
 use crate::cluster::Cluster;
 use crate::keys::{self, Keys};

@@ -1,7 +1,7 @@
 //! Sweeps for which the right advice is known in advance.
 
-use redrill::reports::sweep::{Judgement, Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
+use redrill_reports::sweep::{Judgement, Sweep as SweepResult, table};
 
 /// In each run, a master really fails at a random time.
 const FAILURE: &str = r#"
@@ -106,7 +106,7 @@ fn rounds_give_their_seeds_to_the_value_that_is_taken_and_none_to_one_that_clear
         "{text}"
     );
     assert_eq!(run(), swept);
-    let saved = redrill::reports::saved::sweep(serde_json::to_value(&swept).unwrap());
+    let saved = redrill_reports::saved::sweep(serde_json::to_value(&swept).unwrap());
     assert_eq!(SweepResult::new(saved.unwrap()), swept);
 }
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use proptest::prelude::*;
-use redrill::import::import;
-use redrill::{TextStyle, parse};
+use redrill::internal::{TextStyle, parse};
+use redrill_operate::import::import;
 
 fn text(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::calibration::compare;
-use redrill::reports::calibration::measured::{self, Cell};
-use redrill::reports::calibration::table;
+use redrill::internal::calibration::compare;
+use redrill_reports::calibration::measured::{self, Cell};
+use redrill_reports::calibration::table;
 
 /// Simulated trials of each cell. `CALIBRATION_RUNS=1000` sets another number, and simulates all cells.
 const SEEDS: u64 = 80;
@@ -42,7 +42,7 @@ fn simulated_failovers_match_real_servers() {
     cells.retain(|cell| wanted.is_some() || !is_left_out(&cell.name));
     assert!(cells.len() >= 17, "{}", cells.len());
     let wanted_all = wanted.is_some();
-    let jobs = redrill::cores();
+    let jobs = redrill::internal::cores();
     let seeds = wanted.map_or(SEEDS, |seeds| seeds.parse().unwrap());
     let mut outside = Vec::new();
     for cell in redrill_testing::sample(&cells, if wanted_all { 1 } else { 16 }) {

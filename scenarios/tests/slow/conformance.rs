@@ -10,15 +10,15 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use rayon::prelude::*;
-use redrill::reports::measures::{Failover, FailoverHow};
-use redrill::reports::statistics::{
-    Interval, fisher_exact, kolmogorov_smirnov, median_interval, quantile, stratified_rank_sum,
-};
-use redrill::sim::WorldKind;
-use redrill::sim::scenario::{Step, Trigger};
-use redrill::sim::trace::{Event, NodeNumber, ProcessChange, Trace};
 use redrill::{Drill, FinishedRun, LIBRARY};
 use redrill_node::Fact;
+use redrill_reports::measures::{Failover, FailoverHow};
+use redrill_reports::statistics::{
+    Interval, fisher_exact, kolmogorov_smirnov, median_interval, quantile, stratified_rank_sum,
+};
+use redrill_sim::WorldKind;
+use redrill_sim::scenario::{Step, Trigger};
+use redrill_sim::trace::{Event, NodeNumber, ProcessChange, Trace};
 
 /// Runs of each drill in the event world and in the turmoil world, which is about twenty times slower. They can only show
 /// that a fact is never or always the same, so a drill that differs gets [`MORE_SEEDS`].

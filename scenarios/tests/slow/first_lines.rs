@@ -370,7 +370,9 @@ fn short_interruptions_are_not_one_outage() {
 /// What `redrill import` says about a cluster that is broken now.
 #[track_caller]
 fn assert_diagnosis(nodes: &str, parts: &[&str]) {
-    let problems = redrill::import::problems(nodes, false).unwrap().join("\n");
+    let problems = redrill_operate::import::problems(nodes, false)
+        .unwrap()
+        .join("\n");
     let problems = Vec::from_iter(problems.split_whitespace()).join(" ");
     for part in parts {
         assert!(problems.contains(part), "no `{part}` in: {problems}");
@@ -739,7 +741,7 @@ fn an_outage_without_an_election_has_a_reason() {
 fn a_master_that_cannot_read_its_state_file_has_failed_and_is_named_once() {
     let drill = "bugs = 'torn-state-file'\n[[step]]\nat = '10s'\ncrash = 'm1'\n\
         [[step]]\nafter = 'failover auth granted'\ncrash = 'm2'\nhow = 'power-off'\nrestart-after = '1s'";
-    let drill = Drill::parse(drill).unwrap().without_repairs();
+    let drill = Drill::parse(drill).unwrap();
     let summary = drill.seed(0).run().unwrap().summary;
     let measures = summary.runs[0].measures.as_ref().unwrap();
     assert_eq!((measures.failovers.len(), measures.false_failovers), (1, 0));

@@ -4,13 +4,13 @@
 use std::path::Path;
 
 use rayon::prelude::*;
-use redrill::sim::WorldKind;
-use redrill::sim::checkers::Verdict;
-use redrill::sim::fault::syntax::{Lasts, Syntax};
-use redrill::sim::fault::{FAULTS, FaultKind};
-use redrill::sim::trace::{Event, FaultEvent};
 use redrill::{Drill, hunt};
 use redrill_node::Engine;
+use redrill_sim::WorldKind;
+use redrill_sim::checkers::Verdict;
+use redrill_sim::fault::syntax::{Lasts, Syntax};
+use redrill_sim::fault::{FAULTS, FaultKind};
+use redrill_sim::trace::{Event, FaultEvent};
 
 #[test]
 fn a_lower_node_timeout_gives_a_faster_failover() {
@@ -60,7 +60,7 @@ fn passes_with_later_engines(path: &Path) {
         let engine = engine.name();
         let drill = Drill::from_file(path).unwrap();
         let drill = drill.set(&format!("engine={engine}")).unwrap();
-        let outcome = drill.without_repairs().seeds(seed..seed + 1).run().unwrap();
+        let outcome = drill.seeds(seed..seed + 1).run().unwrap();
         let failures = &outcome.summary.failures;
         // In Valkey 9.1, some failovers wait for the retry time (docs/reference/engines.md).
         let passed = match engine {
@@ -177,8 +177,8 @@ fn short(text: &str) -> Drill {
 
 /// What the event log says about each fault that began.
 fn faults_in(drill: &Drill, world: WorldKind) -> Vec<(FaultKind, Vec<u16>)> {
-    let trace = redrill::sim::run(drill.scenario(), 0, world).unwrap().trace;
-    assert_eq!(redrill::sim::checkers::check(&trace).violations, []);
+    let trace = redrill_sim::run(drill.scenario(), 0, world).unwrap().trace;
+    assert_eq!(redrill_sim::checkers::check(&trace).violations, []);
     let began = trace
         .records
         .iter()
@@ -262,7 +262,7 @@ fn keys_are_gone_after_their_ttl() {
         "[[step]]\nat = '3s'\nload.factor = 0\n[[step]]\nat = '8s'\nrun = 'DBSIZE'\non = 'r1'";
     for (ttl, is_empty) in [("1s", true), ("1m", false)] {
         let drill = short(&format!("ttl = '{ttl}'\n{steps}"));
-        let run = redrill::sim::run(drill.scenario(), 0, WorldKind::Event).unwrap();
+        let run = redrill_sim::run(drill.scenario(), 0, WorldKind::Event).unwrap();
         let mut events = run.trace.records.iter().map(|record| &record.event);
         let is_zero =
             |it: &Event| matches!(it, Event::Operator { reply, .. } if reply.ends_with(" 0"));

@@ -3,10 +3,10 @@
 use std::sync::Mutex;
 
 use rayon::prelude::*;
-use redrill::reports::summary::Summary;
-use redrill::sim::trace::{Event, Operation, Record, Trace};
-use redrill::sim::trace_io;
 use redrill::{Drill, LIBRARY};
+use redrill_reports::summary::Summary;
+use redrill_sim::trace::{Event, Operation, Record, Trace};
+use redrill_sim::trace_io;
 
 /// Runs a drill with a seed, saves its event log and reads it again.
 fn run_and_replay(drill: &Drill, seed: u64) -> [Summary; 2] {
@@ -15,7 +15,7 @@ fn run_and_replay(drill: &Drill, seed: u64) -> [Summary; 2] {
         trace_io::write(run.trace.unwrap(), &mut *saved.lock().unwrap()).unwrap();
     });
     let trace: Trace = trace_io::read(&saved.into_inner().unwrap()[..]).unwrap();
-    let replayed = redrill::replay(&trace, "the same command", &|_| ());
+    let replayed = redrill::internal::replay(&trace, "the same command", &|_| ());
     [outcome.unwrap(), replayed].map(|outcome| {
         let mut summary = outcome.summary;
         for failure in &mut summary.failures {
@@ -85,7 +85,7 @@ fn replay_of_changed(change: impl FnOnce(&mut Vec<Record>)) -> String {
         .unwrap();
     let mut trace = saved.into_inner().unwrap().unwrap();
     change(&mut trace.records);
-    let replayed = redrill::replay(&trace, "", &|_| ());
+    let replayed = redrill::internal::replay(&trace, "", &|_| ());
     assert!(!replayed.passed());
     crate::one_line(replayed)
 }

@@ -1,9 +1,9 @@
 //! What a search says about a value is what plain runs with that value show.
 
 use redrill::Drill;
-use redrill::reports::search::{Breaks, Missed};
-use redrill::reports::summary::DrillOutcome;
 use redrill::sweep::{Options, Search};
+use redrill_reports::search::{Breaks, Missed};
+use redrill_reports::summary::DrillOutcome;
 
 const SEEDS: u64 = 4;
 const NO_FAILOVER: &str = "failovers max <= 0";

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use redrill::Drill;
-use redrill::reports::remedies::{Harm, Remedies};
+use redrill_reports::remedies::{Harm, Remedies};
 
 use crate::one_line;
 
@@ -12,9 +12,7 @@ const SPLIT: &str = "step = [{ at = '2s', partition = [['m1', 'c1'], 'rest'], fo
 fn drill(keys: &str) -> Drill {
     let start =
         "duration = '14s'\nconfig.cluster-node-timeout = 3000\nworkload.clients.rate = '30/s'";
-    Drill::parse(&format!("{start}\n{keys}"))
-        .unwrap()
-        .without_repairs()
+    Drill::parse(&format!("{start}\n{keys}")).unwrap()
 }
 
 fn told(drill: &Drill) -> String {
@@ -149,7 +147,6 @@ fn a_long_story_keeps_the_outage_of_other_shards_and_counts_all_lost_writes() {
 fn a_loss_has_the_events_of_its_failover_and_not_of_an_earlier_outage() {
     let outcome = Drill::from_library("upgrade-master-first")
         .unwrap()
-        .without_repairs()
         .simulate(&|_| ())
         .unwrap();
     let run = outcome.summary.measures()[0];
@@ -190,11 +187,7 @@ fn the_expectation_that_a_failure_suggests_lets_the_drill_pass() {
 
 #[test]
 fn a_lost_election_names_the_missing_vote_and_the_fault_of_its_links() {
-    let text = told(
-        &Drill::from_library("bus-port-blocked")
-            .unwrap()
-            .without_repairs(),
-    );
+    let text = told(&Drill::from_library("bus-port-blocked").unwrap());
     assert!(
         text.contains("No vote arrived from m1") && text.contains("Step 1: "),
         "{text}"
@@ -782,7 +775,7 @@ fn the_state_of_a_replica_is_why_it_does_not_take_over() {
 fn a_fail_mark_ends_an_outage_only_if_its_master_serves_again() {
     // With this seed, a node clears the mark just before the replica wins.
     let text = include_str!("../data/mark-cleared-before-election.toml");
-    let story = told(&Drill::parse(text).unwrap().without_repairs().seed(0));
+    let story = told(&Drill::parse(text).unwrap().seed(0));
     assert!(
         story.contains("r1 wins the election") && !story.contains("clear the FAIL mark"),
         "{story}"

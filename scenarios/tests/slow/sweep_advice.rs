@@ -3,12 +3,12 @@
 use std::sync::atomic::AtomicBool;
 
 use redrill::Drill;
-use redrill::reports::html::sweep_report;
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::sweep::compare::{BetterOrWorse, Comparison, Results};
-use redrill::reports::sweep::{Judgement, Sweep as SweepResult, table};
-use redrill::sim::scenario::Measure;
 use redrill::sweep::{Finished, Options, Sweep};
+use redrill_reports::html::sweep_report;
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::sweep::compare::{BetterOrWorse, Comparison, Results};
+use redrill_reports::sweep::{Judgement, Sweep as SweepResult, table};
+use redrill_sim::scenario::Measure;
 
 const FAILURE: &str = "
 duration = '8s'
@@ -314,7 +314,7 @@ fn the_advice_names_its_objectives_and_the_assumed_pauses() {
     let (rate, unlimited) = ("False failovers with this", "No objective limits");
     let objectives = "Objectives: write-gap max < 10s.";
     let advised = swept(PAUSES, TIMEOUTS, &[GAP]);
-    let saved = redrill::reports::saved::sweep(serde_json::to_value(&advised).unwrap());
+    let saved = redrill_reports::saved::sweep(serde_json::to_value(&advised).unwrap());
     for swept in [advised, SweepResult::new(saved.unwrap())] {
         assert_says(&swept, &[objectives, pauses, rate, unlimited], &[]);
     }

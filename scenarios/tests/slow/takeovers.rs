@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use redrill::Drill;
-use redrill::reports::measures::{Because, Measures};
-use redrill::sim::judge::cluster_state::{Obstacle, State, Unfit};
-use redrill::sim::succession::Refusal;
+use redrill_reports::measures::{Because, Measures};
+use redrill_sim::judge::cluster_state::{Obstacle, State, Unfit};
+use redrill_sim::succession::Refusal;
 
 #[derive(Clone, Copy, PartialEq, Debug)]
 enum Replica {
@@ -107,7 +107,7 @@ proptest! {
     #[test]
     fn a_story_names_an_obstacle_that_the_state_has_too(shards in vec(shard(), 2..6), seed in 0..1000_u64) {
         let (text, dead) = drill(&shards);
-        let drill = Drill::parse(&text).unwrap().seed(seed).without_repairs();
+        let drill = Drill::parse(&text).unwrap().seed(seed);
         let nodes = &drill.scenario().cluster.nodes;
         let state = State::at_start(drill.scenario()).without((0..nodes.len()).filter(|node| dead.contains(&nodes[*node].name)));
         let summary = drill.simulate(&|_| ()).unwrap().summary;

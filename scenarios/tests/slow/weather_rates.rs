@@ -1,8 +1,8 @@
 //! Rates that follow from one weather fault per run agree with those of weather that simply goes on.
 
 use redrill::Drill;
-use redrill::sim::scenario::Measure;
 use redrill::sweep::{Options, Sweep};
+use redrill_sim::scenario::Measure;
 
 /// A cluster under a load that hardly costs time, with this weather.
 fn drill(weather: &str) -> String {
@@ -96,7 +96,7 @@ fn an_interval_covers_the_drift_of_the_masters_only_if_the_weather_depends_on_th
         // Only the first pause of m1 meets a master.
         assert_eq!(rate.low < 0.01, drifts, "{hosts}: {rate:?}");
         assert!(rate.estimate > 0.9, "{hosts}: {rate:?}");
-        let printed = redrill::reports::sweep::table::render(&result, false);
+        let printed = redrill_reports::sweep::table::render(&result, false);
         assert_eq!(
             printed.contains("Failovers move the masters"),
             drifts,

@@ -6,6 +6,7 @@
 //! quantities in which the simulation differs significantly.
 
 pub mod measured;
+#[cfg(feature = "command")]
 pub mod picture;
 mod quantity;
 pub mod simulated;

@@ -3,7 +3,8 @@
 //! A low node-timeout misses the objective for false failovers, and a high one that for the write gap. If these are
 //! neighbours, "no value meets every objective" may only mean that the grid is too coarse.
 
-use super::goal::{Goal, Judged, Judgement};
+use super::Goal;
+use super::goal::{Judged, Judgement};
 use super::record::node_timeouts;
 use super::{NODE_TIMEOUT, Sweep};
 

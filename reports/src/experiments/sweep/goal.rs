@@ -1,7 +1,8 @@
-//! Objectives (`--expect`), and whether a configuration meets them.
+//! Whether a configuration meets the objectives of its sweep.
 
+use crate::results::goal::{Goal, GoalStatistic, PERIODS};
 use redrill_sim::scenario::{Comparison, Measure, Unit};
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use super::Independence;
 use super::statistics::{
@@ -19,31 +20,6 @@ const SAME: f64 = 1e-6;
 
 /// Maximum number of values for which the rank of a quantile is computed.
 const MAX_VALUES: usize = 1_000_000;
-
-/// An objective: an upper limit for a statistic of a measure.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub struct Goal {
-    pub measure: Measure,
-    pub statistic: GoalStatistic,
-    /// Whether the limit itself is allowed (`<=`) or not (`<`).
-    pub comparison: Comparison,
-    /// The limit: in ms for times, per day for rates.
-    pub bound: f64,
-    /// The objective as it was written.
-    pub text: String,
-}
-
-/// The statistic that is limited.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum GoalStatistic {
-    /// A quantile between 0 and 1.
-    Quantile(f64),
-    /// The highest observed value.
-    Max,
-    /// The rate per day.
-    PerDay,
-}
 
 /// Whether an objective is met, ordered from best to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -106,17 +82,6 @@ impl Judged {
         }
     }
 }
-
-/// Periods of a rate in an objective, and their length in days.
-pub const PERIODS: [(&str, f64); 7] = [
-    ("hour", 1.0 / 24.0),
-    ("h", 1.0 / 24.0),
-    ("day", 1.0),
-    ("d", 1.0),
-    ("week", 7.0),
-    ("month", 30.0),
-    ("year", 365.0),
-];
 
 impl Goal {
     /// The period in which the objective is written, and its length in days.

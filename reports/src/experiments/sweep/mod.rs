@@ -34,12 +34,13 @@ use crate::results::summary::{DrillOutcome, Issue, RunSummary, measures_of};
 use crate::statistics::{Compared, Difference, compare_paired};
 use crate::text::counted;
 
+pub use crate::results::goal::{Goal, GoalStatistic};
 pub use crate::results::summary::weather_run::{Harm, WeatherRun, WeatherRunKind};
 pub use advice::{Advice, Pareto, ParetoPoint};
 pub use between::Between;
 pub use costs::{FAILURES_PER_YEAR, YearlyCosts};
 pub use csv::csv;
-pub use goal::{Goal, GoalStatistic, Judged, Judgement, PERIODS};
+pub use goal::{Judged, Judgement};
 pub use independence::Independence;
 pub use merge::MergeError;
 pub use record::RecordEvidence;

@@ -170,6 +170,9 @@ impl Remedy {
                 say!("Raise repl-backlog-size, so that it holds the writes of such a gap.")
             }
             Self::Repair => say!("Run the repair below."),
+            Self::SearchRepair => {
+                say!("Give this drill and seed to `redrill run`, which can search for a repair.")
+            }
             Self::WhatHelps => {
                 let how = match reader {
                     Reader::OfCommand => "Add --what-helps",

@@ -4,26 +4,37 @@
 //! embedded in the file. Without JavaScript, a static picture of the timeline is shown.
 
 mod advice;
+#[cfg(feature = "command")]
 mod brief;
 mod data;
+#[cfg(feature = "command")]
 mod debrief;
 mod diagnostics;
+#[cfg(feature = "command")]
 mod grade;
 mod header;
+#[cfg(feature = "command")]
 mod histogram;
+#[cfg(feature = "command")]
 mod incident;
 mod lead;
+#[cfg(feature = "command")]
 mod observed;
+#[cfg(feature = "command")]
 mod other_seeds;
 mod programs;
+#[cfg(feature = "command")]
 mod rehearsal;
+#[cfg(feature = "command")]
 mod remedies;
 mod run_view;
+#[cfg(feature = "command")]
 mod runs;
 mod script;
 mod sections;
 mod stage;
 mod stories;
+#[cfg(feature = "command")]
 mod sweep;
 
 use maud::{DOCTYPE, Html, html};
@@ -36,20 +47,30 @@ use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep};
 use crate::results::measures::Measures;
 use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
+#[cfg(feature = "command")]
 pub use brief::brief_report;
 use data::Data;
+#[cfg(feature = "command")]
 pub use debrief::{Attempt, Debrief};
+#[cfg(feature = "command")]
 pub use incident::{
     Bar, BarKind, ComparedRow, Comparison, IncidentDetails, IncidentReport, Lane, LogLine,
     Statement, Timeline, incident_page,
 };
+#[cfg(feature = "command")]
 pub use observed::Observed;
+#[cfg(feature = "command")]
 pub use other_seeds::other_seeds;
+#[cfg(feature = "command")]
 pub use rehearsal::rehearsal_report;
+#[cfg(feature = "command")]
 pub use remedies::remedies;
+#[cfg(feature = "command")]
 pub use run_view::LiveRun;
+#[cfg(feature = "command")]
 pub use runs::{RunsReport, runs_report, seed_folder};
 pub use script::script_with;
+#[cfg(feature = "command")]
 pub use sweep::sweep_report;
 
 const STYLE: &str = include_str!("report.css");

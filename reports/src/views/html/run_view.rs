@@ -7,6 +7,7 @@ use maud::{Html, html};
 use super::data::Data;
 use super::{RunReport, advice, lead, sections};
 use crate::drawing::model::Model;
+#[cfg(feature = "command")]
 use crate::experiments::remedies::Harm;
 use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 
@@ -48,6 +49,7 @@ pub struct LiveRun {
     pub data: String,
 }
 
+#[cfg(feature = "command")]
 impl LiveRun {
     /// `hosts` has the name of the host of each node.
     #[must_use]

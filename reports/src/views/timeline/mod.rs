@@ -12,8 +12,8 @@ use redrill_sim::trace::Trace;
 pub use crate::drawing::DrawError;
 use crate::drawing::model::{Model, Span};
 use crate::drawing::sheet::Sheet;
+use crate::drawing::sheet_svg;
 use crate::drawing::theme::PAPER;
-use crate::drawing::{sheet_png, sheet_svg};
 use axis::Axis;
 pub(crate) use slots_and_clients::client_zone_words;
 pub(crate) use top::facts;
@@ -76,8 +76,9 @@ fn document(model: &Model, options: &Options, fonts: bool) -> Result<String, Dra
 ///
 /// # Errors
 /// [`DrawError`] if the picture is too large or cannot be encoded.
+#[cfg(feature = "command")]
 pub fn png(trace: &Trace, options: &Options) -> Result<Vec<u8>, DrawError> {
-    sheet_png(&lay_out(&Model::of(trace), options), options.density)
+    crate::drawing::sheet_png(&lay_out(&Model::of(trace), options), options.density)
 }
 
 /// If there are more failovers, the others are only counted.

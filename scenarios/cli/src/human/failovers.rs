@@ -1,9 +1,9 @@
 //! The failovers of one run as a table.
 
-use redrill::reports::measures::{Failover, FailoverHow};
-use redrill::reports::summary::RunSummary;
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
+use redrill_reports::measures::{Failover, FailoverHow};
+use redrill_reports::summary::RunSummary;
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
 
 /// One row per failover. Times are relative to the fault that caused it.
 pub(super) fn table(run: &RunSummary, failovers: &[Failover]) -> String {

@@ -1,7 +1,7 @@
 //! What failed, and the commands that repeat it.
 
-use redrill::reports::summary::{Failure, Summary};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_reports::summary::{Failure, Summary};
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::Page;
 

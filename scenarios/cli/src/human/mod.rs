@@ -8,18 +8,18 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::Path;
 
-use redrill::reports::diagnostics::View;
-use redrill::reports::expectations::ExpectationOutcome;
-use redrill::reports::measures::Measures;
-use redrill::reports::summary::{
+use redrill_reports::diagnostics::View;
+use redrill_reports::expectations::ExpectationOutcome;
+use redrill_reports::measures::Measures;
+use redrill_reports::summary::{
     Asker, Label, RunSummary, Summary, by_result, measure_key, measured,
 };
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, grouped, labelled, time, world, wrapped};
-use redrill::sim::checkers::{LossCause, Verdict};
-use redrill::sim::scenario::Statistic::{Max, Median, Min, Percentile};
-use redrill::sim::scenario::{Measure, Statistic, Unit};
-use redrill::sim::trace::Evidence;
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{TERMINAL_WIDTH, grouped, labelled, time, world, wrapped};
+use redrill_sim::checkers::{LossCause, Verdict};
+use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
+use redrill_sim::scenario::{Measure, Statistic, Unit};
+use redrill_sim::trace::Evidence;
 
 use crate::files::REPAIR_SCRIPT;
 use crate::one_result::has_written;
@@ -370,7 +370,7 @@ impl Page {
     }
 
     fn paint(&self, code: &str, text: &str) -> String {
-        redrill::reports::text::paint(self.view.color, code, text)
+        redrill_reports::text::paint(self.view.color, code, text)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use redrill::reports::diagnostics::{Block, Section, Sentence};
-use redrill::reports::summary::Summary;
+use redrill_reports::diagnostics::{Block, Section, Sentence};
+use redrill_reports::summary::Summary;
 
 use super::Page;
 use crate::files::REPAIR_SCRIPT;

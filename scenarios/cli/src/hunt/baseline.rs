@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use redrill::hunt::{Excuse, HuntReport, Hunted, Tolerated};
-use redrill::reports::text::counted;
+use redrill_reports::text::counted;
 
 use super::HuntArguments;
 use super::budget::Budget;
@@ -105,7 +105,7 @@ pub(super) fn is_saved(baseline: &Path) -> bool {
 
 pub(super) fn read(file: &Path) -> Result<HuntReport, String> {
     let error = |why: String| format!("cannot read {}: {why}", file.display());
-    let report = redrill::reports::saved::json(&crate::saved::text(file)?);
+    let report = redrill_reports::saved::json(&crate::saved::text(file)?);
     report
         .and_then(HuntReport::read)
         .map_err(|invalid| error(invalid.to_string()))

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use redrill::hunt::{Alarm, Case};
-use redrill::reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::repeat;
 use crate::{files, output};

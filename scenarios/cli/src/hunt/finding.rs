@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
 use redrill::hunt::{self, Alarm, AlarmKind, Group, Hunt, Real, Shrunk};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
-use redrill::sim::WorldKind;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_sim::WorldKind;
 
 use super::HuntArguments;
 use super::budget::Budget;

@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
 
-use redrill::Shard;
 use redrill::hunt::{self, AlarmKind, Hunt, HuntReport, Regression, Servers};
-use redrill::reports::summary::{DrillOutcome, command_line};
-use redrill::reports::text::counted;
+use redrill::internal::Shard;
 use redrill_node::Engine;
+use redrill_reports::summary::{DrillOutcome, command_line};
+use redrill_reports::text::counted;
 
 use self::finding::Finding;
 pub(super) use self::page::{HuntJson, merged_page};
@@ -115,7 +115,7 @@ impl FromStr for Time {
     type Err = BadTime;
 
     fn from_str(text: &str) -> Result<Self, BadTime> {
-        redrill::duration(text).map(Self).ok_or(BadTime)
+        redrill::internal::duration(text).map(Self).ok_or(BadTime)
     }
 }
 

@@ -6,8 +6,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::text::{TERMINAL_WIDTH, counted, grouped, wrapped};
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, grouped, wrapped};
 use tiny_sort::stable::sort_by_key;
 
 use super::examples::{known_bugs, known_file, still_broken};

@@ -9,8 +9,8 @@ use std::time::Instant;
 use redrill::hunt::{
     self, AlarmKind, HuntReport, ProgramFailure, ProgramHunt, ProgramHunted, Shrunk,
 };
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::search::{Search, progress};
 use super::{

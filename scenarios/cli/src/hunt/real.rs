@@ -4,8 +4,8 @@ use redrill::hunt::{
     Baseline, BaselineReport, Case, Counts, Excuse, Group, Hunt, HuntReport, Known, Origin, Real,
     Regression, Shrunk,
 };
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
-use redrill::sim::RunError;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_sim::RunError;
 
 use super::budget::Budget;
 use super::finding::Finding;

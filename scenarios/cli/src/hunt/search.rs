@@ -8,9 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::Shard;
 use redrill::hunt::{Alarm, Group, Hunt, HuntReport, Hunted, Real, Regression};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill::internal::Shard;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
 
 use super::budget::Budget;
 use super::{HuntArguments, baseline, early, file_name};

@@ -11,15 +11,17 @@ use std::path::{Path, PathBuf};
 
 use self::access::Access;
 use redrill::InvalidDrill;
-use redrill::import::{Login, RealCluster, ZoneRule};
-use redrill::internal::{
-    DeploymentFile, Diagnosis, Examined, decode_text, decode_text_lossy, join, read_file,
-    read_stream,
-};
-use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
-use redrill::sim::limits::TEXT_MB;
+use redrill_operate::import::{Login, RealCluster, ZoneRule};
+use redrill::internal::{DeploymentFile, decode_text, decode_text_lossy, read_file, read_stream};
+use redrill_operate::{Diagnosis, Examined, join};
+use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
+use redrill_sim::limits::TEXT_MB;
 use redrill_node::ServerVersion;
-use redrill_tools::incident::Logs;
+use redrill_operate::import::{Login, RealCluster, ZoneRule};
+use redrill_operate::incident::Logs;
+use redrill_operate::{Diagnosis, Examined, join};
+use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
+use redrill_sim::limits::TEXT_MB;
 
 use super::{Exit, engines, init, output};
 use crate::exit::OrExit;
@@ -125,7 +127,7 @@ pub(crate) fn import(arguments: &ImportArguments) -> Result<Exit, Exit> {
     }
     let text = import.examined.drill.text;
     // A real cluster can be in a state that no drill can start from, for example with slots that have no owner.
-    match redrill::parse("the imported drill", name, &text, &[]) {
+    match redrill::internal::parse("the imported drill", name, &text, &[]) {
         Ok(loaded) => output::warnings(&loaded.warnings),
         Err(bad) => {
             output::message("the drill was written, but you must correct it before it can run:");
@@ -323,7 +325,10 @@ fn read(file: &Path) -> Result<(String, String, RealCluster), InvalidDrill> {
             .map_err(|error| InvalidDrill::about_file("standard input", &error.to_string()))?;
         ("standard input".to_owned(), text)
     } else {
-        (file.display().to_string(), redrill::read_text(file)?)
+        (
+            file.display().to_string(),
+            redrill::internal::read_text(file)?,
+        )
     };
     let is_state_file = file.extension().is_some_and(|ending| ending == "conf");
     let cluster = match is_state_file {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
-use redrill::internal::{Diagnosed, Examined};
+use redrill_operate::{Diagnosed, Examined};
 
 use crate::output;
 

@@ -4,8 +4,10 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use redrill::import::{AVAILABILITY_ZONE, HOST_SETTINGS, NodeAnswers, RunningNodes, settings};
 use redrill_node::Slot;
+use redrill_operate::import::{
+    AVAILABILITY_ZONE, HOST_SETTINGS, NodeAnswers, RunningNodes, settings,
+};
 
 use super::access::Access;
 use super::connection::{self, Connection, Question};

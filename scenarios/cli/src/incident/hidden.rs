@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use redrill::import::RealCluster;
-use redrill::reports::diagnostics::{Diagnostic, codes};
+use redrill_operate::import::RealCluster;
+use redrill_reports::diagnostics::{Diagnostic, codes};
 use tiny_sort::stable::sort_by_key;
 
 pub(super) const ADDRESS: &str = "HOST";

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
-use redrill::import::RealCluster;
-use redrill::internal::{LeftOut, Material, Sorted};
-use redrill::reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
-use redrill::sim::limits::TEXT_MB;
-use redrill_tools::incident::{Knowledge, Logs, nodes};
+use redrill_operate::import::RealCluster;
+use redrill_operate::incident::{Knowledge, Logs, nodes};
+use redrill_operate::{LeftOut, Material, Sorted};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, codes};
+use redrill_sim::limits::TEXT_MB;
 
 use super::IncidentArguments;
 use crate::exit::OrExit;
@@ -171,7 +171,7 @@ fn knowledge(arguments: &IncidentArguments, cluster: &mut RealCluster) -> Result
     };
     if let Some(path) = &arguments.nodes {
         let shown = path.display().to_string();
-        let text = redrill::read_text(path)?;
+        let text = redrill::internal::read_text(path)?;
         known.nodes = Some(nodes(&text, &shown).map_err(|error| error.explain(&shown, &text))?);
     }
     for path in &arguments.prediction.cluster.config {

@@ -3,15 +3,15 @@
 use std::path::Path;
 
 use redrill::Drill;
-use redrill::internal::Logged;
-use redrill::reports::diagnostics::{Section, WrittenFile};
-use redrill::reports::summary::DrillOutcome;
-use redrill::sim::server_lines::words::Ending;
-use redrill::sim::words::list;
 use redrill_node::NodeId;
-use redrill_tools::incident::{
+use redrill_operate::Logged;
+use redrill_operate::incident::{
     Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names, codes,
 };
+use redrill_reports::diagnostics::{Section, WrittenFile};
+use redrill_reports::summary::DrillOutcome;
+use redrill_sim::server_lines::words::Ending;
+use redrill_sim::words::list;
 
 use super::result::{Found, Used};
 use super::{IncidentArguments, sections};
@@ -134,6 +134,7 @@ fn compare(
     at: Option<&str>,
     found: &mut Found,
 ) -> Result<(), Exit> {
+    let drill = drill.with_repairs(redrill_operate::add_repair);
     let outcome = drill.simulate(&|_| ()).or_exit(Exit::NothingRan)?;
     let mut with = |names| {
         incidents.use_names(names);

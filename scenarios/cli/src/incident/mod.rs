@@ -11,8 +11,8 @@ mod state;
 
 use std::path::PathBuf;
 
-use redrill::reports::diagnostics::{Diagnostic, codes};
-use redrill_tools::incident::IncidentError;
+use redrill_operate::incident::IncidentError;
+use redrill_reports::diagnostics::{Diagnostic, codes};
 
 use super::{Exit, Format};
 use crate::completions::DrillPath;

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use redrill::reports::diagnostics::{Answer, WrittenFile};
-use redrill::reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
-use redrill::reports::rehearsal::PlacedNode;
-use redrill::reports::summary::command_line;
-use redrill_tools::incident::{Evidence, Incident, Prediction};
+use redrill_operate::incident::{Evidence, Incident, Prediction};
+use redrill_reports::diagnostics::{Answer, WrittenFile};
+use redrill_reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
+use redrill_reports::rehearsal::PlacedNode;
+use redrill_reports::summary::command_line;
 
 use super::IncidentArguments;
 use crate::files;

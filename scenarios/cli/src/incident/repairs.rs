@@ -2,9 +2,9 @@
 //!
 //! A cluster that is up gets its remedies before anything is printed, because each stands below its diagnostic.
 
-use redrill::import::RealCluster;
-use redrill::internal::{Diagnosed, Scripts};
-use redrill::reports::diagnostics::{Block, Diagnostic, Section};
+use redrill_operate::import::RealCluster;
+use redrill_operate::{Diagnosed, Scripts};
+use redrill_reports::diagnostics::{Block, Diagnostic, Section};
 
 use super::result::Found;
 use super::{IncidentArguments, hidden, page};

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use redrill::internal::Logged;
-use redrill::reports::diagnostics::{
+use redrill_operate::Logged;
+use redrill_reports::diagnostics::{
     Answer, Diagnostic, RealNames, Screen, Section, View, WrittenFile, codes,
 };
 use tiny_sort::stable::sort_by_key;
 
-use redrill::reports::rehearsal::PlacedNode;
 use redrill_node::NodeId;
-use redrill_tools::incident::{Incident, Prediction};
+use redrill_operate::incident::{Incident, Prediction};
+use redrill_reports::rehearsal::PlacedNode;
 use serde::Serialize;
 
 use super::repairs::Untried;

@@ -1,9 +1,9 @@
 //! The lists beside the diagnostics: the other outages, and the course.
 
-use redrill::reports::diagnostics::{Block, Section};
-use redrill::reports::text::{counted, rough_time};
-use redrill::sim::words::list;
-use redrill_tools::incident::{Evidence, Incident, Outage};
+use redrill_operate::incident::{Evidence, Incident, Outage};
+use redrill_reports::diagnostics::{Block, Section};
+use redrill_reports::text::{counted, rough_time};
+use redrill_sim::words::list;
 use tiny_sort::stable::{sort_by, sort_by_key};
 
 /// If there were more outages, only the longest ones are listed.

@@ -1,10 +1,10 @@
 //! Adds what a running cluster, lists and replies show to what the logs show.
 
-use redrill::import::RealCluster;
-use redrill::internal::{Diagnosis, LeftOut, Sorted, join};
-use redrill::reports::diagnostics::{Diagnostic, Severity, sentence};
-use redrill::sim::words::list;
-use redrill_tools::incident::{ask_the_cluster, check_the_cluster, codes};
+use redrill_operate::import::RealCluster;
+use redrill_operate::incident::{ask_the_cluster, check_the_cluster, codes};
+use redrill_operate::{Diagnosis, LeftOut, Sorted, join};
+use redrill_reports::diagnostics::{Diagnostic, Severity, sentence};
+use redrill_sim::words::list;
 
 use super::repairs::Untried;
 use super::result::{Found, Used};

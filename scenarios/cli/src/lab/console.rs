@@ -4,12 +4,12 @@
 //! the copy becomes the drill. Otherwise it is dropped.
 
 use redrill::Drill;
-use redrill::sim::live::{Progress, Setup, run_steered};
-use redrill::sim::operator::may_have_worked;
-use redrill::sim::recorder::Answer;
-use redrill::sim::scenario::commands::{needs_other_commands, only_asks};
-use redrill::sim::scenario::passwords::shown_command;
-use redrill::sim::scenario::{Cluster, Trigger};
+use redrill_sim::live::{Progress, Setup, run_steered};
+use redrill_sim::operator::may_have_worked;
+use redrill_sim::recorder::Answer;
+use redrill_sim::scenario::commands::{needs_other_commands, only_asks};
+use redrill_sim::scenario::passwords::shown_command;
+use redrill_sim::scenario::{Cluster, Trigger};
 use serde::{Deserialize, Serialize};
 
 use super::edit::Edit;

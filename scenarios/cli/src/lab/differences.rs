@@ -1,7 +1,7 @@
 //! The keys in which two drills differ.
 
 use redrill::Drill;
-use redrill::sim::scenario::passwords::shown_override;
+use redrill_sim::scenario::passwords::shown_override;
 use toml::{Table, Value};
 use toml_edit::{DocumentMut, Item, TableLike};
 

@@ -4,10 +4,10 @@
 
 use std::path::{Path, PathBuf};
 
-use redrill::import::{RealCluster, ZoneRule};
 use redrill::internal::named_files;
-use redrill::reports::summary::ON_CLUSTER;
 use redrill::{Drill, InvalidDrill, LibraryDrill, RealServers};
+use redrill_operate::import::{RealCluster, ZoneRule};
+use redrill_reports::summary::ON_CLUSTER;
 
 use crate::{Exit, files};
 
@@ -193,7 +193,7 @@ impl Rejection {
                     .errors
                     .iter()
                     .take(3)
-                    .map(redrill::Diagnostic::message);
+                    .map(redrill::internal::Diagnostic::message);
                 messages.collect::<Vec<_>>().join("; ")
             }
             Self::NamesFile(path) => {

@@ -1,8 +1,8 @@
 //! What the controls of the page do to the text of a drill. All else in it stays as it was written, with its comments.
 
-use redrill::sim::fault::syntax::{Lasts, Syntax};
-use redrill::sim::scenario::Cluster;
 use redrill_node::{AppendFsync, Config};
+use redrill_sim::fault::syntax::{Lasts, Syntax};
+use redrill_sim::scenario::Cluster;
 use serde::{Deserialize, Serialize};
 use toml_edit::{Array, ArrayOfTables, DocumentMut, InlineTable, Item, Table, TableLike, Value};
 
@@ -430,7 +430,7 @@ pub(super) fn set(keys: &mut dyn TableLike, key: &str, mut value: Value) {
 }
 
 fn time_ms(keys: &dyn TableLike, key: &str) -> Option<u64> {
-    let time = redrill::duration(keys.get(key)?.as_str()?)?;
+    let time = redrill::internal::duration(keys.get(key)?.as_str()?)?;
     Some(time.as_millis() as u64)
 }
 

@@ -14,7 +14,7 @@ use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::serve::ListenerExt;
-use redrill::sim::limits::TEXT_MB;
+use redrill_sim::limits::TEXT_MB;
 use tokio::net::TcpListener;
 
 use super::requests::Request;

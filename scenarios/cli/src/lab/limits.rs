@@ -3,8 +3,8 @@
 //! Times and counts get those of the worst seed, so the test notices a change for the worse. A loss is never accepted: a
 //! test that passes with lost writes would hide them.
 
-use redrill::reports::remedies::Harm;
-use redrill::reports::summary::RunSummary;
+use redrill_reports::remedies::Harm;
+use redrill_reports::summary::RunSummary;
 
 use super::edit::{parse, section, set};
 use super::state::Variant;

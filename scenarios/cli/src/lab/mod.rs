@@ -29,7 +29,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use redrill::reports::summary::command_line;
+use redrill_reports::summary::command_line;
 use tokio::net::TcpListener;
 
 use self::backup::Backup;
@@ -102,7 +102,7 @@ pub(crate) fn lab(arguments: &LabArguments) -> Result<Exit, Exit> {
         output::message(&words);
     }
     // A run may still go on, with real servers and their folder.
-    redrill::sim::exit_during_runs(0)
+    redrill_sim::exit_during_runs(0)
 }
 
 fn start(arguments: &LabArguments) -> Result<Arc<Lab>, Exit> {

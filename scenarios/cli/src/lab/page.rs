@@ -1,6 +1,6 @@
 //! The files of the page. They are part of the binary, and load nothing else.
 
-use redrill::reports::html::{LiveRun, RUN_STYLES, script_with};
+use redrill_reports::html::{LiveRun, RUN_STYLES, script_with};
 
 /// Nothing runs or loads that does not come from the lab, and no other page can show it in a frame.
 pub(super) const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; \

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use redrill::sim::panics;
+use redrill_sim::panics;
 
 use super::state::{Lab, State, Variant};
 

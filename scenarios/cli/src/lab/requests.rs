@@ -168,7 +168,7 @@ impl State {
         text: String,
         gesture: Option<Gesture>,
     ) -> Result<(), String> {
-        redrill::internal::check_size(text.len() as u64, redrill::sim::limits::TEXT_MB)
+        redrill::internal::check_size(text.len() as u64, redrill_sim::limits::TEXT_MB)
             .map_err(|error| error.to_string())?;
         self.history.change(text, gesture);
         self.read_text();

@@ -5,10 +5,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use redrill::internal::{Depth, replace_passwords};
-use redrill::reports::html::{LiveRun, Observed};
-use redrill::reports::summary::{Invocation, RunSummary, explanations};
-use redrill::sim::panics;
 use redrill::{Drill, FinishedRun};
+use redrill_reports::html::{LiveRun, Observed};
+use redrill_reports::summary::{Invocation, RunSummary, explanations};
+use redrill_sim::panics;
 use serde_json::json;
 
 use super::state::{Lab, RunId, Shown, State, Variant};
@@ -93,9 +93,8 @@ impl Task {
         } else {
             Depth::Verdict
         };
-        let summary = self
-            .drill
-            .simulate_watched(self.run.seed, depth, &goes_on, &draw);
+        let drill = Drill::clone(&self.drill).with_repairs(redrill_operate::add_repair);
+        let summary = drill.simulate_watched(self.run.seed, depth, &goes_on, &draw);
         let Some(summary) = summary.map_err(|error| error.to_string())? else {
             return Ok(None);
         };

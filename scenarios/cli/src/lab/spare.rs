@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use redrill::sim::scenario::Cluster;
+use redrill_sim::scenario::Cluster;
 use toml_edit::{DocumentMut, Table};
 
 use super::edit::{push, section, set};

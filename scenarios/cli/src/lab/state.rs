@@ -6,9 +6,9 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use redrill::Drill;
-use redrill::reports::html::Observed;
-use redrill::reports::remedies::Remedies;
-use redrill::reports::summary::RunSummary;
+use redrill_reports::html::Observed;
+use redrill_reports::remedies::Remedies;
+use redrill_reports::summary::RunSummary;
 use tokio::sync::watch;
 
 use super::backup::Backup;

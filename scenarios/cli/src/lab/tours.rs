@@ -2,8 +2,8 @@
 
 use redrill::Drill;
 use redrill::internal::slowest_failover_us;
-use redrill::sim::scenario::{Cluster, NodeSpec, Scenario};
 use redrill_node::key_slot;
+use redrill_sim::scenario::{Cluster, NodeSpec, Scenario};
 use serde::{Deserialize, Serialize};
 
 use super::edit::{Edit, Fault, parse, set, time};

@@ -1,13 +1,14 @@
 //! The state of the lab as the page gets it: `LabState` in `page/types.d.ts`.
 
-use redrill::reports::html::{other_seeds, remedies};
-use redrill::reports::summary::{
+use redrill::LibraryDrill;
+use redrill::internal::Diagnostic;
+use redrill_node::Engine;
+use redrill_reports::html::{other_seeds, remedies};
+use redrill_reports::summary::{
     Asker, Assessment, DrillOutcome, RunSummary, Summary, command_line,
 };
-use redrill::reports::sweep::NODE_TIMEOUT;
-use redrill::sim::scenario::Measure;
-use redrill::{Diagnostic, LibraryDrill};
-use redrill_node::Engine;
+use redrill_reports::sweep::NODE_TIMEOUT;
+use redrill_sim::scenario::Measure;
 use serde_json::{Value, json};
 
 use super::differences;

@@ -4,7 +4,7 @@ use std::mem::take;
 
 use litemap::LiteMap;
 use redrill::internal::record::{Entry, Event, PROBE_EVERY_US};
-use redrill::reports::text::{grouped, time};
+use redrill_reports::text::{grouped, time};
 
 use super::probes::{Measured, Probe, Sample};
 

@@ -5,7 +5,7 @@ use std::io::{self, Seek, Write};
 use std::path::Path;
 
 use redrill::internal::record::{Entry, HEADER};
-use redrill::sim::limits::RECORDING_MB;
+use redrill_sim::limits::RECORDING_MB;
 
 pub(super) struct RecordFile<'a> {
     file: File,

@@ -14,7 +14,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use redrill::internal::record::{Entry, Event};
-use redrill::reports::text::rough_time;
+use redrill_reports::text::rough_time;
 use tokio::time::timeout;
 
 use self::digest::Digest;

@@ -3,7 +3,7 @@
 use std::sync::mpsc;
 
 use redrill::internal::{LiveStep, Session};
-use redrill::sim::trace::Phase;
+use redrill_sim::trace::Phase;
 use tokio::sync::{oneshot, watch};
 
 use super::status::Status;

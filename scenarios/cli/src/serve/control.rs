@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use redrill::internal::gateway::{self, Tunnels};
-use redrill::sim::trace::Phase;
+use redrill_sim::trace::Phase;
 use serde_json::json;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;

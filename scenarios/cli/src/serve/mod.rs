@@ -24,11 +24,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 
+use redrill::internal::LiveDrill;
 use redrill::internal::{Clock, Rehearsal};
-use redrill::reports::diagnostics::View;
-use redrill::sim::client::Logins;
-use redrill::sim::scenario::login::Login;
-use redrill::{Drill, FinishedRun, LiveDrill, Outcome, RunDrillError};
+use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
+use redrill_reports::diagnostics::View;
+use redrill_sim::client::Logins;
+use redrill_sim::scenario::login::Login;
 use tokio::sync::{oneshot, watch};
 
 pub(crate) use self::arguments::ServeArguments;
@@ -88,7 +89,7 @@ fn in_real_time(arguments: &ServeArguments, drill: Drill) -> Result<Exit, String
     if control.drill.login().tls {
         let path =
             std::path::absolute(folder.join("certificate.pem")).map_err(|it| it.to_string())?;
-        files::write_text(&path, redrill::sim::CERTIFICATE)?;
+        files::write_text(&path, redrill_sim::CERTIFICATE)?;
         control.certificate = Some(path);
     }
     let (tunnels, program) = real_time::program(control.failure.clone());

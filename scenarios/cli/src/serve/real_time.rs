@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use redrill::internal::gateway::{Gateway, Tunnels};
 use redrill::internal::{Clock, Leader, Session};
-use redrill::sim::program::Program;
-use redrill::sim::trace::Phase;
+use redrill_sim::program::Program;
+use redrill_sim::trace::Phase;
 use tokio::sync::watch;
 
 use super::conductor::Steering;

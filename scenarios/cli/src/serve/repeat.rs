@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use litemap::LiteMap;
-use redrill::LiveDrill;
+use redrill::internal::LiveDrill;
 use redrill::internal::Transcript;
-use redrill::sim::scenario::Trigger;
+use redrill_sim::scenario::Trigger;
 use toml::{Table, Value};
 
 /// The steps of a run, and when they ran.

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Extension, Router};
 use redrill::internal::decode_text;
-use redrill::sim::limits::TEXT_MB;
+use redrill_sim::limits::TEXT_MB;
 use serde_json::json;
 
 use super::requests::{Answer, Control, Refusal, Sender, as_toml, invalid};

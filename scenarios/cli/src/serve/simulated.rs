@@ -14,7 +14,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use redrill::internal::{Leader, Session};
-use redrill::sim::trace::{Event, Record};
+use redrill_sim::trace::{Event, Record};
 use tower::ServiceExt;
 
 use super::conductor::Steering;

@@ -5,13 +5,13 @@ use std::net::{Ipv4Addr, SocketAddr};
 use litemap::LiteMap;
 use redrill::Failover;
 use redrill::internal::Session;
-use redrill::sim::live::Controls;
-use redrill::sim::scenario::Cluster;
-use redrill::sim::state::ClusterState;
-use redrill::sim::trace::{
+use redrill_node::{Fact, NodeId};
+use redrill_sim::live::Controls;
+use redrill_sim::scenario::Cluster;
+use redrill_sim::state::ClusterState;
+use redrill_sim::trace::{
     self, FaultEvent, FaultSource, FaultTargets, NodeNumber, Phase, ProcessChange,
 };
-use redrill_node::{Fact, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::repeat::History;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use redrill::sim::trace::Phase;
+use redrill_sim::trace::Phase;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -28,7 +28,7 @@ pub(super) async fn wait(body: &str, control: &Control) -> Answer {
     let mut wanted: Wanted = toml::from_str(body).map_err(invalid)?;
     wanted.check(&status.borrow()).map_err(invalid)?;
     let written = wanted.timeout.take().unwrap_or_else(|| "60s".to_owned());
-    let patience: Duration = redrill::duration(&written)
+    let patience: Duration = redrill::internal::duration(&written)
         .ok_or_else(|| invalid("`timeout` must be a time such as \"30s\""))?;
     let until_ms = status
         .borrow()

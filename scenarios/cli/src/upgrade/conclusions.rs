@@ -20,13 +20,13 @@
 //! The new version has [known bugs](../findings/README.md) that the old one lacks. Many need a rare operation or setting.
 //! `redrill explain BUG` shows a run with each.
 
-use redrill::reports::diagnostics::{Code, Diagnostic, NextStep, Section, Severity, codes};
-use redrill::reports::text::{counted, grouped, short_time};
-use redrill::sim::checkers::Invariant;
-use redrill::sim::scenario::Scenario;
-use redrill::sim::words::list;
-use redrill::upgrade::{Differences, Order, Rollout};
+use redrill::internal::upgrade::{Differences, Order, Rollout};
 use redrill_node::Bug;
+use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Section, Severity, codes};
+use redrill_reports::text::{counted, grouped, short_time};
+use redrill_sim::checkers::Invariant;
+use redrill_sim::scenario::Scenario;
+use redrill_sim::words::list;
 
 pub(super) fn of_rollouts(
     [replicas_first, masters_first]: &[Rollout; 2],

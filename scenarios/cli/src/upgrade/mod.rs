@@ -6,15 +6,15 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use redrill::Drill;
-use redrill::reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
-use redrill::reports::measures::Value;
-use redrill::reports::summary::Summary;
-use redrill::reports::sweep::compare::{Comparison, Results};
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{counted, grouped, short_time};
-use redrill::sim::scenario::{Measure, Statistic, Unit};
-use redrill::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
+use redrill::internal::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
 use redrill_node::{Engine, ServerVersion};
+use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
+use redrill_reports::measures::Value;
+use redrill_reports::summary::Summary;
+use redrill_reports::sweep::compare::{Comparison, Results};
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{counted, grouped, short_time};
+use redrill_sim::scenario::{Measure, Statistic, Unit};
 use serde::Serialize;
 
 use super::{Exit, Format, files, output};

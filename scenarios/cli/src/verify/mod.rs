@@ -7,9 +7,9 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-use redrill::reports::summary::DrillOutcome;
 use redrill::{Drill, RealServers};
-use redrill_tools::verify::Comparison;
+use redrill_operate::verify::Comparison;
+use redrill_reports::summary::DrillOutcome;
 
 use crate::completions::DrillPath;
 use crate::servers::ServerArguments;

@@ -8,11 +8,11 @@ use std::time::Instant;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::RealServers;
 use redrill::hunt::Hunt;
-use redrill::reports::summary::DrillOutcome;
-use redrill::reports::summary::command_line;
-use redrill::reports::text::{TERMINAL_WIDTH, counted, wrapped};
-use redrill::sim::{RunError, in_parallel};
-use redrill_tools::verify::{Comparison, Differing, Verifier};
+use redrill_operate::verify::{Comparison, Differing, Verifier};
+use redrill_reports::summary::DrillOutcome;
+use redrill_reports::summary::command_line;
+use redrill_reports::text::{TERMINAL_WIDTH, counted, wrapped};
+use redrill_sim::{RunError, in_parallel};
 use serde::Serialize;
 
 use super::{VerifyArguments, text};

@@ -1,9 +1,9 @@
 //! A comparison for the terminal.
 
-use redrill::reports::table::{Side, Table};
-use redrill::reports::text::{TERMINAL_WIDTH, counted, in_unit, span, wrapped};
-use redrill::sim::scenario::Unit;
-use redrill_tools::verify::{Comparison, Estimate, FEWEST_RUNS, Row};
+use redrill_operate::verify::{Comparison, Estimate, FEWEST_RUNS, Row};
+use redrill_reports::table::{Side, Table};
+use redrill_reports::text::{TERMINAL_WIDTH, counted, in_unit, span, wrapped};
+use redrill_sim::scenario::Unit;
 
 /// Whether they agree, in one sentence.
 pub(super) fn verdict(comparison: &Comparison) -> String {

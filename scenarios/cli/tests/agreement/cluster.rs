@@ -2,10 +2,10 @@
 
 use std::sync::LazyLock;
 
-use redrill::sim::live::{Controls, Progress, Setup, run_steered};
-use redrill::sim::scenario::{NodeSpec, Selector, Step, StepAction, Trigger};
 use redrill::{Drill, RealServers};
 use redrill_node::Reply;
+use redrill_sim::live::{Controls, Progress, Setup, run_steered};
+use redrill_sim::scenario::{NodeSpec, Selector, Step, StepAction, Trigger};
 
 use crate::case::Case;
 use crate::design::{Shard, address, name};

@@ -40,7 +40,7 @@ pub(crate) fn marks(case: &Case, truth: &Truth, replies: &Replies, answers: &Ans
             rehearsal.limits[0].outcome != Outcome::Met,
             "met while down",
         );
-        add(Question::Writes, "rehearse --require", Some(grade));
+        add(Question::Writes, "rehearse --expect", Some(grade));
     }
     if let Some(tuning) = &answers.tuning {
         add(Question::Kill, "tune", tuned_kill(case, truth, tuning));
@@ -100,7 +100,7 @@ fn of_rehearsal(truth: &Truth, answers: &Answers) -> Vec<Mark> {
         let outcome = rehearsal.map(|rehearsal| rehearsal.limits[0].outcome);
         let decided = outcome.filter(|outcome| *outcome != Outcome::NotEnoughData);
         marks.push(Mark {
-            command: "rehearse --require",
+            command: "rehearse --expect",
             ..mark(
                 Question::Kill,
                 decided.map(|outcome| outcome == Outcome::Met),

@@ -46,7 +46,7 @@ use std::collections::BTreeMap;
 use std::env;
 use std::panic::catch_unwind;
 
-use redrill::sim::in_parallel;
+use redrill_sim::in_parallel;
 use redrill_testing::Generated;
 
 use case::Case;

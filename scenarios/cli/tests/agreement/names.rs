@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use redrill::reports::diagnostics::naming::is_name_of_role;
+use redrill_reports::diagnostics::naming::is_name_of_role;
 
 /// The legend and the description of the drill. Each ends before its second text, or else with the output.
 const ABOUT_DRILL: [[&str; 2]; 2] = [

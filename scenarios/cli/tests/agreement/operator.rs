@@ -198,7 +198,7 @@ impl Operator<'_> {
     fn rehearse(&mut self, needs_plan: bool) -> (Answer, Option<Rehearsal>) {
         let plan = if needs_plan { "" } else { " --no-plan" };
         let done = self.run(&format!(
-            "rehearse {}{}{plan} --require {LIMIT} --seeds 1 --jobs 1 --out rehearse --format ndjson --details",
+            "rehearse {}{}{plan} --expect {LIMIT} --seeds 1 --jobs 1 --out rehearse --format ndjson --details",
             self.source,
             self.stated()
         ));

@@ -61,7 +61,7 @@ pub(crate) const EXAMPLES: [Example; 13] = [
     Example {
         what: "a master has never had a replica, and another has two",
         seed: 1250,
-        command: "rehearse --require",
+        command: "rehearse --expect",
         question: Question::Kill,
         damage: Damage::None,
         evidence: Evidence::All,

@@ -3,7 +3,7 @@
 
 use crate::support::root;
 use crate::support::{one_line, redrill};
-use redrill::sim::checkers::{Check, Invariant, LossCause};
+use redrill_sim::checkers::{Check, Invariant, LossCause};
 
 fn page() -> String {
     std::fs::read_to_string(root().join("docs/reference/invariants.md")).unwrap()

@@ -39,7 +39,7 @@ const CRATES: [(&str, &str, &str); 4] = [
         "lib old_names released import::tests import::paste_tests",
     ),
     (
-        "scenarios/tools/src",
+        "scenarios/operate/src",
         INCIDENT,
         "lib findings verify incident::truth",
     ),

@@ -1,6 +1,6 @@
 //! Compares the table of limits with the limits.
 
-use redrill::sim::limits::{ALL, Limit};
+use redrill_sim::limits::{ALL, Limit};
 
 use crate::support::root;
 

@@ -247,7 +247,7 @@ fn every_command_and_option_that_a_message_suggests_exists() {
     let sources = [
         "scenarios/src",
         "scenarios/cli/src",
-        "scenarios/tools/src",
+        "scenarios/operate/src",
         "reports/src",
         "sim/src",
     ]
@@ -399,5 +399,5 @@ fn the_settings_that_import_asks_for_are_listed() {
     let list = page.split("\nThe settings are ").nth(1).unwrap();
     let list = list.split("\n\n").next().unwrap();
     let listed: Vec<&str> = spans(list).collect();
-    assert_eq!(listed, Vec::from_iter(redrill::import::settings()));
+    assert_eq!(listed, Vec::from_iter(redrill_operate::import::settings()));
 }

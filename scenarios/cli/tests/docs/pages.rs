@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use redrill::reports::{summary, sweep};
-use redrill::sim::scenario::Measure;
-use redrill::sim::trace;
 use redrill_node::{Engine, Quirk};
+use redrill_reports::{summary, sweep};
+use redrill_sim::scenario::Measure;
+use redrill_sim::trace;
 
 use crate::support::redrill;
 use crate::support::root;
@@ -115,7 +115,7 @@ fn the_reference_shows_every_fault_with_its_example_which_is_a_valid_step() {
     let mut drill = "[cluster]\nzones = ['a', 'b']\nhosts = { worker-1 = 'a', worker-2 = 'b' }\n\
                      [supervisor]\nkind = 'statefulset'\n"
         .to_owned();
-    let mut faults = redrill::sim::fault::FAULTS.iter();
+    let mut faults = redrill_sim::fault::FAULTS.iter();
     for row in rows {
         let action = row.split(" | ").next().unwrap();
         let keys = action.split('`').skip(1).step_by(2);
@@ -235,7 +235,7 @@ fn the_commands_of_the_guides_for_rehearsals_and_tuning_run() {
 #[test]
 fn the_explanation_of_an_incident_is_up_to_date() {
     let folder = tempfile::tempdir().unwrap();
-    let logs = root().join("scenarios/tools/tests/incidents/kill-redis-7.4");
+    let logs = root().join("scenarios/operate/tests/incidents/kill-redis-7.4");
     let printed = printed(folder.path(), &["incident", logs.to_str().unwrap()], 0);
     assert_printed(&shown("docs/guides/incidents.md"), &printed);
 }

@@ -12,7 +12,7 @@ const PAGES: [(&str, &str); 2] = [
     ),
     (
         "docs/reference/log-diagnostics.md",
-        "scenarios/tools/src/incident/rules",
+        "scenarios/operate/src/incident/rules",
     ),
 ];
 

@@ -70,7 +70,7 @@ impl Referee {
         let limits = draw_limits(&mut case.dice, &truth);
         if !limits.is_empty() {
             let texts: Vec<&str> = limits.iter().map(|limit| limit.text.as_str()).collect();
-            arguments.push(format!("--require={}", texts.join(",")));
+            arguments.push(format!("--expect={}", texts.join(",")));
         }
         let json = rehearse(&self.tested, case.folder, "stated", &arguments);
         let answers = compare(&serde_json::from_str(&json).unwrap(), &truth, &limits);

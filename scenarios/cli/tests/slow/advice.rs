@@ -1,7 +1,7 @@
 //! What `rehearse`, `run`, `import`, `check` and `runbook` advise, and what they must not.
 
-use redrill::reports::diagnostics::View;
-use redrill::reports::rehearsal::{Loss, Rehearsal, Rehearsed, Stop};
+use redrill_reports::diagnostics::View;
+use redrill_reports::rehearsal::{Loss, Rehearsal, Rehearsed, Stop};
 use tempfile::TempDir;
 
 use crate::support::{Done, redrill};
@@ -329,12 +329,12 @@ fn limits_decide_the_exit_code_and_two_nights_can_be_compared() {
     let place = Place::with(&cluster("save = ''\n", &APART, &ONE_EACH));
     let night =
         |options: &str| place.run(&format!("rehearse mine.toml --seeds 1 --no-plan {options}"));
-    let missed = night("--out old --require outage<10s,loss<5s --format prometheus");
+    let missed = night("--out old --expect outage<10s,loss<5s --format prometheus");
     assert_eq!(missed.code, 100, "{}", missed.err);
     assert!(missed.out.contains(
         "limit_met{limit=\"outage<10s\"} 1\nredrill_rehearsal_limit_met{limit=\"loss<5s\"} 0"
     ));
-    let what_if = night("--out new --require outage<10s,loss<5s --set config.appendonly=yes");
+    let what_if = night("--out new --expect outage<10s,loss<5s --set config.appendonly=yes");
     assert!(
         what_if.code == 0
             && what_if

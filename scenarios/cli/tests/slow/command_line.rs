@@ -416,7 +416,7 @@ fn explain_knows_the_rules_of_an_engine_and_every_measure() {
     assert!(!explain("redis-7.0").contains("beyond"));
     assert!(explain("redis-7.2").contains("beyond those of redis-7.0: shard-ids, gossips-forget,"));
     assert!(explain("valkey-9.0").contains("delay-scales-with-timeout"));
-    for measure in redrill::sim::scenario::Measure::ALL {
+    for measure in redrill_sim::scenario::Measure::ALL {
         let text = explain(measure.name());
         let example = text
             .split_once("can limit it: ")

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill::Drill;
-use redrill::reports::diagnostics::Diagnostic;
+use redrill_reports::diagnostics::Diagnostic;
 use redrill_testing::sample;
 
 use crate::advice::{AOF, APART, ONE_EACH, Place, cluster};

@@ -278,7 +278,7 @@ fn a_drill_that_names_an_address_causes_no_connection() {
         "other.toml",
         &format!(
             "{} = '{}'",
-            redrill::reports::summary::ON_CLUSTER,
+            redrill_reports::summary::ON_CLUSTER,
             listener.local_addr().unwrap()
         ),
     );

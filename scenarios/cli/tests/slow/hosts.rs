@@ -33,7 +33,7 @@ fn a_plan_rewrites_no_file_that_nodes_may_share() {
         ("unknown", true),
     ] {
         let plan = output(&format!(
-            "rehearse mine.toml --seeds 1 --require loss<=2h --set operations.config-file={options}"
+            "rehearse mine.toml --seeds 1 --expect loss<=2h --set operations.config-file={options}"
         ));
         assert_eq!(plan.contains("send CONFIG REWRITE"), is_rewritten, "{plan}");
         assert_eq!(

@@ -2,7 +2,7 @@
 
 use crate::support::served::Served;
 use crate::support::{Done, one_line, redrill};
-use redrill::sim::scenario::{NodeSpec, Scenario, StepExpectation};
+use redrill_sim::scenario::{NodeSpec, Scenario, StepExpectation};
 
 /// A cluster of three masters and three replicas.
 const SIX_NODES: &str = "\
@@ -40,7 +40,7 @@ fn imported(text: &str, options: &[&str]) -> Scenario {
     let is_read =
         done.err.is_empty() || done.err.starts_with("AT RISK") && !done.err.contains("warning");
     assert!(done.code == 0 && is_read, "{text}{}", done.err);
-    redrill::parse("made.toml", "made", &done.out, &[])
+    redrill::internal::parse("made.toml", "made", &done.out, &[])
         .unwrap()
         .scenario
 }
@@ -202,7 +202,7 @@ fn powershell_and_editors_save_other_encodings() {
     ] {
         std::fs::write(folder.path().join("nodes.txt"), bytes).unwrap();
         let done = redrill(folder.path(), &["import", "nodes.txt"]);
-        let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
+        let drill = redrill::internal::parse("made.toml", "made", &done.out, &[]).unwrap();
         assert_eq!(nodes(&drill.scenario), expected);
     }
 }
@@ -291,7 +291,7 @@ fn names_may_stand_for_addresses() {
         .replace(",redis-", ",");
     let done = import(&text, &[]);
     assert_eq!(done.code, 0, "{}", done.err);
-    let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
+    let drill = redrill::internal::parse("made.toml", "made", &done.out, &[]).unwrap();
     assert_eq!(nodes(&drill.scenario).len(), 6);
     assert!(
         done.out
@@ -329,7 +329,7 @@ fn settings_are_taken_from_redis_conf() {
     for text in [config, reply, raw] {
         let done = with_config(text);
         assert_eq!((done.code, done.err.as_str()), (0, ""), "{text}");
-        let scenario = redrill::parse("made.toml", "made", &done.out, &[])
+        let scenario = redrill::internal::parse("made.toml", "made", &done.out, &[])
             .unwrap()
             .scenario;
         let config = &scenario.config;
@@ -346,7 +346,7 @@ fn settings_are_taken_from_redis_conf() {
         );
     }
     let defaults = with_config("port 7000\n");
-    let scenario = redrill::parse("made.toml", "made", &defaults.out, &[])
+    let scenario = redrill::internal::parse("made.toml", "made", &defaults.out, &[])
         .unwrap()
         .scenario;
     assert_eq!(
@@ -413,7 +413,7 @@ fn a_node_with_slots_needs_no_address() {
         "{}",
         done.err
     );
-    let drill = redrill::parse("made.toml", "made", &done.out, &[]).unwrap();
+    let drill = redrill::internal::parse("made.toml", "made", &done.out, &[]).unwrap();
     assert_eq!(nodes(&drill.scenario)[1], "m2 10.1.0.3:6379 5461-10922");
     let alone =
         "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8 :0@0 myself,master - 0 0 1 connected 0-16383\n";
@@ -432,7 +432,7 @@ fn nodes_that_left_or_never_joined_are_skipped() {
     ] {
         assert!(done.out.contains(note), "{}", done.out);
     }
-    let scenario = redrill::parse("made.toml", "made", &done.out, &[])
+    let scenario = redrill::internal::parse("made.toml", "made", &done.out, &[])
         .unwrap()
         .scenario;
     assert_eq!(scenario.cluster.nodes.len(), 6);
@@ -596,7 +596,7 @@ fn a_running_cluster_is_asked_for_its_settings() {
         "{}",
         done.out
     );
-    let scenario = redrill::parse("made.toml", "made", &done.out, &[])
+    let scenario = redrill::internal::parse("made.toml", "made", &done.out, &[])
         .unwrap()
         .scenario;
     assert_eq!(scenario.engine.name(), "valkey-8.1");
@@ -756,7 +756,7 @@ fn steps_can_name_nodes_by_address_or_host_name() {
         ("redis-b-1", "Name(\"r1\")"),
     ] {
         let drill = drill.replace("crash = \"m1\"", &format!("crash = \"{text}\""));
-        let scenario = redrill::parse("made.toml", "made", &drill, &[])
+        let scenario = redrill::internal::parse("made.toml", "made", &drill, &[])
             .unwrap()
             .scenario;
         let action = format!("{:?}", scenario.steps[0].action);

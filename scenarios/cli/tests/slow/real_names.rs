@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use redrill::reports::diagnostics::naming::{Identity, is_name_of_role, name_all};
+use redrill_reports::diagnostics::naming::{Identity, is_name_of_role, name_all};
 
 use crate::support::{assert_passes_shellcheck, one_line, redrill};
 

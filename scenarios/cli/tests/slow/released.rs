@@ -515,7 +515,7 @@ fn a_tuning_and_a_search_get_no_runs_of_another_simulation() {
     for (command, limit, out) in [
         ("tune --pause 3s --resume-within", "12s", "tuning"),
         (
-            "sweep pause.toml --find step.1.for=1s..30s --slo",
+            "sweep pause.toml --find step.1.for=1s..30s --expect",
             "failovers max <= 0",
             "search",
         ),

@@ -1,7 +1,7 @@
 //! Runs `redrill run` and `redrill replay` as a user does.
 
 use crate::support::{Done, one_line, redrill};
-use redrill::reports::summary::Summary;
+use redrill_reports::summary::Summary;
 use serde_json::Value;
 use tempfile::TempDir;
 

@@ -30,7 +30,7 @@ fn assert_says(done: &Done, code: i32, says: &[&str], never: &[&str]) {
 fn a_file_that_turns_on_appendonly_at_the_next_start_comes_first_and_loses_the_shard() {
     let cluster =
         "config = { cluster-node-timeout = 2000, save = '1 1' }\nnext-start.appendonly = 'yes'";
-    let done = rehearse(cluster, "--require loss<=10s");
+    let done = rehearse(cluster, "--expect loss<=10s");
     assert!(
         done.out
             .split("]: ")
@@ -50,7 +50,7 @@ fn a_file_that_turns_on_appendonly_at_the_next_start_comes_first_and_loses_the_s
 
 #[test]
 fn only_the_limit_that_depends_on_an_unknown_fact_is_unknown() {
-    let done = rehearse(UNKNOWN_AOF, "--require loss<=10s,outage<20s");
+    let done = rehearse(UNKNOWN_AOF, "--expect loss<=10s,outage<20s");
     let says = [
         "unknown: loss<=10s",
         "met: outage<20s",
@@ -63,7 +63,7 @@ fn only_the_limit_that_depends_on_an_unknown_fact_is_unknown() {
 
 #[test]
 fn metrics_mark_an_assumed_value_and_lack_an_unknown_limit() {
-    let done = rehearse(UNKNOWN_AOF, "--require loss<=10s --format prometheus");
+    let done = rehearse(UNKNOWN_AOF, "--expect loss<=10s --format prometheus");
     let says = [
         "restarts at once\",state=\"assumed\"} +Inf",
         "unknown_facts 1",
@@ -75,7 +75,7 @@ fn metrics_mark_an_assumed_value_and_lack_an_unknown_limit() {
 fn a_fact_from_set_decides_the_limit_and_is_no_what_if() {
     let done = rehearse(
         UNKNOWN_AOF,
-        "--require loss<=10s --set config.appendonly=yes",
+        "--expect loss<=10s --set config.appendonly=yes",
     );
     assert_says(&done, 0, &["met: loss"], &["unknown", "What if"]);
 }
@@ -84,7 +84,7 @@ fn a_fact_from_set_decides_the_limit_and_is_no_what_if() {
 fn a_fact_that_changes_nothing_is_not_shown() {
     let cluster = AOF.replace(" }", ", save = 'unknown' }");
     assert_says(
-        &rehearse(&cluster, "--require loss<=10s"),
+        &rehearse(&cluster, "--expect loss<=10s"),
         0,
         &[],
         &["unknown", "This holds if"],
@@ -94,7 +94,7 @@ fn a_fact_that_changes_nothing_is_not_shown() {
 #[test]
 fn an_unknown_node_timeout_neither_meets_nor_misses_a_time() {
     let cluster = AOF.replace("2000", "'unknown: 2000'");
-    let done = rehearse(&cluster, "--require outage<1s,outage<60s");
+    let done = rehearse(&cluster, "--expect outage<1s,outage<60s");
     assert_says(
         &done,
         103,
@@ -107,7 +107,7 @@ fn an_unknown_node_timeout_neither_meets_nor_misses_a_time() {
 fn files_that_may_end_with_a_container_are_tried_both_ways() {
     let done = rehearse(
         &format!("{AOF}next-start.files = 'unknown'"),
-        "--require outage<20s",
+        "--expect outage<20s",
     );
     assert_says(&done, 103, &["If a node restarts without its files"], &[]);
 }
@@ -125,7 +125,7 @@ fn a_replica_without_data_is_named_and_never_promoted() {
 
 #[test]
 fn a_cache_loses_its_keys_in_a_rolling_restart_unless_each_master_fails_over_first() {
-    let done = rehearse("config.cluster-node-timeout = 2000", "--require loss<=10s");
+    let done = rehearse("config.cluster-node-timeout = 2000", "--expect loss<=10s");
     let says = [
         "all nodes restart in turn (a whole shard)",
         "failover first",
@@ -137,7 +137,7 @@ fn a_cache_loses_its_keys_in_a_rolling_restart_unless_each_master_fails_over_fir
 fn a_master_does_not_wait_at_its_shutdown_for_a_replica_that_has_never_synced() {
     let done = rehearse(
         &format!("{AOF}cluster.replicas-have-data = 'no'"),
-        "--require outage<5s",
+        "--expect outage<5s",
     );
     assert_says(&done, 100, &[], &["all nodes restart in turn ("]);
 }
@@ -153,7 +153,7 @@ fn a_limit_is_unknown_if_a_node_may_not_be_able_to_log_in() {
         { name = 'r3', address = '10.0.0.6:6379', replica-of = 'm3' },
     ]";
     let cluster = format!("{AOF}{nodes}\ncluster.replica-login = 'unknown'");
-    let limit = "--require outage<20s";
+    let limit = "--expect outage<20s";
     let says = [
         "unknown: outage<20s",
         "If the masters lack masterauth",

@@ -9,14 +9,14 @@ use redrill_reports::diagnostics::{Sentence, sentence};
 use super::chore::{Chore, Kind, Role};
 use super::pod_act::PodAct;
 use super::step::{Action, Fact, Step, Word, config, words, words_with};
+use crate::advice::change::shard_data::DataFile;
 use crate::drill::written::NewStep;
-use crate::import::facts::copies::data_file::DataFile;
 
-pub(crate) const NO_FAILOVER: &str = "cluster-replica-no-failover";
-pub(crate) const MIGRATION: &str = "cluster-allow-replica-migration";
+pub const NO_FAILOVER: &str = "cluster-replica-no-failover";
+pub const MIGRATION: &str = "cluster-allow-replica-migration";
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Act {
+pub enum Act {
     Send(Vec<Word>),
     Wait(Fact),
     /// `CONFIG SET`.
@@ -75,14 +75,14 @@ pub(crate) enum Act {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Setting {
-    pub(crate) name: &'static str,
-    pub(crate) value: String,
+pub struct Setting {
+    pub name: &'static str,
+    pub value: String,
 }
 
 /// How a setting gets to the next start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Kept {
+pub enum Kept {
     /// It is meant only for now.
     No,
     ByRewrite,
@@ -91,7 +91,7 @@ pub(crate) enum Kept {
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Work {
+pub enum Work {
     /// Starts a process that is down.
     Start,
     /// The same, and it must load this file. A drill starts it with its own settings.
@@ -124,7 +124,7 @@ pub(crate) enum Work {
 }
 
 impl Setting {
-    pub(crate) fn new(name: &'static str, value: &str) -> Self {
+    pub fn new(name: &'static str, value: &str) -> Self {
         Self {
             name,
             value: value.to_owned(),
@@ -140,7 +140,7 @@ impl Setting {
     }
 
     /// As in a `redis.conf`.
-    pub(crate) fn line(&self) -> String {
+    pub fn line(&self) -> String {
         format!("{} {}", self.name, self.shown_value())
     }
 
@@ -149,7 +149,7 @@ impl Setting {
     }
 
     /// What shows that it is in effect. A server may print a value of several words in another form.
-    pub(crate) fn facts(&self) -> Vec<Fact> {
+    pub fn facts(&self) -> Vec<Fact> {
         if self.starts_aof() {
             vec![Fact::AofIsOn, Fact::AofIsWritten]
         } else if self.value.is_empty() || self.value.contains(' ') {
@@ -169,37 +169,37 @@ impl Setting {
 
 impl Act {
     /// A command without quotes and placeholders.
-    pub(crate) fn run(command: &str) -> Self {
+    pub fn run(command: &str) -> Self {
         Self::Send(words(command))
     }
 
-    pub(crate) const fn until_in_sync() -> Self {
+    pub const fn until_in_sync() -> Self {
         Self::Wait(Fact::InSync)
     }
 
-    pub(crate) const fn until_master() -> Self {
+    pub const fn until_master() -> Self {
         Self::Wait(Fact::IsMaster)
     }
 
-    pub(crate) const fn until_serving() -> Self {
+    pub const fn until_serving() -> Self {
         Self::Wait(Fact::Serves)
     }
 
-    pub(crate) fn take_over_from(master: &str) -> Self {
+    pub fn take_over_from(master: &str) -> Self {
         Self::FailOver {
             master: master.to_owned(),
         }
     }
 
     /// Makes a replica connect to the present address of the master that it has.
-    pub(crate) fn replicate_again(master: &str) -> [Self; 2] {
+    pub fn replicate_again(master: &str) -> [Self; 2] {
         [
             Self::Wait(Fact::Follows(master.to_owned())),
             Self::Send(words_with("CLUSTER REPLICATE", Word::Id(master.to_owned()))),
         ]
     }
 
-    pub(crate) fn chores(&self) -> &[Chore] {
+    pub fn chores(&self) -> &[Chore] {
         if let Self::ByHand(Work::Chores { chores, .. }) = self {
             chores
         } else {
@@ -208,7 +208,7 @@ impl Act {
     }
 
     /// The setting that it changes for good.
-    pub(crate) const fn setting(&self) -> Option<&Setting> {
+    pub const fn setting(&self) -> Option<&Setting> {
         if let Self::Set {
             setting,
             kept: Kept::ByRewrite | Kept::ByHand,
@@ -221,7 +221,7 @@ impl Act {
         }
     }
 
-    pub(crate) fn steps(&self, node: &str) -> Vec<Step> {
+    pub fn steps(&self, node: &str) -> Vec<Step> {
         let step = |action| Step::new(node, action);
         match self {
             Self::Send(command) => vec![step(Action::Send(command.clone()))],
@@ -325,7 +325,7 @@ fn fail_over(node: &str, master: &str) -> Vec<Step> {
 
 impl Work {
     /// The file that a start must load.
-    pub(crate) const fn file(&self) -> Option<DataFile> {
+    pub const fn file(&self) -> Option<DataFile> {
         if let Self::StartFrom(file) = self {
             Some(*file)
         } else {
@@ -360,7 +360,7 @@ impl Work {
         }
     }
 
-    pub(crate) fn in_drill(&self, node: &str) -> Vec<NewStep> {
+    pub fn in_drill(&self, node: &str) -> Vec<NewStep> {
         let restart = NewStep::new("restart", node);
         match self {
             Self::Start | Self::StartFrom(_) => vec![restart],
@@ -379,7 +379,7 @@ impl Work {
     }
 
     /// `None` for chores, which have a sentence each.
-    pub(crate) fn sentence(&self, name: &str, port: u16) -> Option<Sentence> {
+    pub fn sentence(&self, name: &str, port: u16) -> Option<Sentence> {
         let node = Sentence::node(name);
         let as_chore = |kind, role| Some(Chore::of(kind, [name])?.sentence(&|_| role) + ".");
         Some(match self {

@@ -3,20 +3,21 @@
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use super::act::Setting;
-use crate::diagnosis::phrases::{COPY, save_files};
-use crate::import::facts::copies::data_file::DataFile;
-use crate::import::facts::imported::Imported;
+use crate::advice::change::shard_data::DataFile;
+
+/// Each node has its own folder, on its own host.
+pub const COPY: &str = "cp -a DATA_FOLDER NEW_FOLDER   # for each node, on its host";
 
 const ENABLE_RESTARTS: &str = "Enable each automatic restart that you have disabled";
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Chore {
-    pub(crate) kind: Kind,
-    pub(crate) nodes: Vec<String>,
+pub struct Chore {
+    pub kind: Kind,
+    pub nodes: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Keeps stopped nodes from starting by themselves.
     Hold,
     /// Ends a node that is loading its files.
@@ -53,14 +54,14 @@ pub(crate) enum Kind {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub enum Role {
     Master,
     Replica,
 }
 
 impl Role {
     /// `None` for a node without a shard.
-    pub(crate) const fn of(has_slots: bool, has_master: bool) -> Option<Self> {
+    pub const fn of(has_slots: bool, has_master: bool) -> Option<Self> {
         match (has_slots, has_master) {
             (_, true) => Some(Self::Replica),
             (true, false) => Some(Self::Master),
@@ -71,21 +72,18 @@ impl Role {
 
 impl Chore {
     /// Whether each second counts, because a node could start or be copied meanwhile.
-    pub(crate) const fn is_urgent(&self) -> bool {
+    pub const fn is_urgent(&self) -> bool {
         matches!(self.kind, Kind::Hold | Kind::Kill | Kind::StopStranger)
     }
 
     /// `None` without nodes.
-    pub(crate) fn of(
-        kind: Kind,
-        nodes: impl IntoIterator<Item = impl Into<String>>,
-    ) -> Option<Self> {
+    pub fn of(kind: Kind, nodes: impl IntoIterator<Item = impl Into<String>>) -> Option<Self> {
         let nodes: Vec<String> = nodes.into_iter().map(Into::into).collect();
         (!nodes.is_empty()).then_some(Self { kind, nodes })
     }
 
     /// The node joins the last chore, if that is of this kind.
-    pub(crate) fn add(chores: &mut Vec<Self>, kind: Kind, node: &str) {
+    pub fn add(chores: &mut Vec<Self>, kind: Kind, node: &str) {
         match chores.last_mut().filter(|last| last.kind == kind) {
             Some(last) => last.nodes.push(node.to_owned()),
             None => chores.extend(Self::of(kind, [node])),
@@ -109,20 +107,9 @@ impl Chore {
         Sentence::list(groups.into_iter().flatten())
     }
 
-    /// One step for each kind, in this order. There is none without nodes.
-    pub(crate) fn steps(kinds: &[Kind], nodes: &[&str], imported: &Imported<'_>) -> Vec<NextStep> {
-        let chores = kinds
-            .iter()
-            .filter_map(|kind| Self::of(kind.clone(), nodes.iter().copied()));
-        chores.map(|chore| chore.step(imported)).collect()
-    }
-
     /// As a step that needs no script.
-    pub(crate) fn step(&self, imported: &Imported<'_>) -> NextStep {
-        let step = NextStep::new(self.sentence(&|name| {
-            let named = imported.nodes.iter().find(|named| named.name == name)?;
-            Role::of(named.owns_slots(), named.master.is_some())
-        }));
+    pub fn step(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> NextStep {
+        let step = NextStep::new(self.sentence(role_of));
         if matches!(self.kind, Kind::SaveFiles | Kind::SaveMemory) {
             step.command(COPY)
         } else {
@@ -131,7 +118,7 @@ impl Chore {
     }
 
     /// Without its last full stop.
-    pub(crate) fn sentence(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> Sentence {
+    pub fn sentence(&self, role_of: &dyn Fn(&str) -> Option<Role>) -> Sentence {
         let (who, names) = (self.subject(role_of), Sentence::nodes(&self.nodes));
         let is_one = self.nodes.len() == 1;
         let its = if is_one { "its" } else { "their" };
@@ -212,4 +199,11 @@ impl Chore {
             ),
         }
     }
+}
+
+pub fn save_files(nodes: Sentence) -> Sentence {
+    sentence!(
+        "Copy the files of {} to a safe place: they may have writes that no other copy has",
+        nodes
+    )
 }

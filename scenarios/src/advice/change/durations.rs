@@ -4,7 +4,7 @@ use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::deployment::{Sigterm, Template};
 
 /// Until all nodes have exchanged a ping.
-pub(crate) fn gossip_s(scenario: &Scenario) -> u64 {
+pub fn gossip_s(scenario: &Scenario) -> u64 {
     scenario
         .config
         .cluster_node_timeout_ms
@@ -15,11 +15,11 @@ pub(crate) fn gossip_s(scenario: &Scenario) -> u64 {
 
 /// The longest time for a replica to get all data again: a master waits for more replicas, saves, and the replica
 /// deletes its old data.
-pub(crate) fn copy_us(scenario: &Scenario) -> u64 {
+pub fn copy_us(scenario: &Scenario) -> u64 {
     20_000_000 + 3 * scenario.config.data_speed.copy_time_us(scenario.cold_bytes)
 }
 
-pub(crate) fn seconds(us: u64) -> String {
+pub fn seconds(us: u64) -> String {
     format!("{}s", (us / 1000) as f64 / 1000.0)
 }
 

@@ -1,12 +1,13 @@
 //! What an operator does, in order, and the steps of a drill that do the same.
 
-pub(crate) mod act;
-pub(crate) mod chore;
-pub(crate) mod durations;
-pub(crate) mod open_slots;
-pub(crate) mod pod_act;
-pub(crate) mod stakes;
-pub(crate) mod step;
+pub mod act;
+pub mod chore;
+pub mod durations;
+pub mod open_slots;
+pub mod pod_act;
+pub mod shard_data;
+pub mod stakes;
+pub mod step;
 
 use redrill_reports::diagnostics::{Sentence, sentence};
 
@@ -15,59 +16,59 @@ use chore::Chore;
 use stakes::Stakes;
 use step::{Step, Word, words_with};
 
-pub(crate) use crate::advice::change::act::{Act, Work};
+pub use crate::advice::change::act::{Act, Work};
 
 /// Nodes are named, because their numbers change with their roles.
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Change {
+pub struct Change {
     /// What to do, as a sentence without its full stop.
-    pub(crate) title: Sentence,
+    pub title: Sentence,
     /// What the reader must check or accept first, because no run can know it.
-    pub(crate) cautions: Vec<Sentence>,
+    pub cautions: Vec<Sentence>,
     /// How it works. Unlike cautions, a short result leaves these out.
-    pub(crate) remarks: Vec<Sentence>,
+    pub remarks: Vec<Sentence>,
     /// [`Self::with_precautions`] turns them into steps.
-    pub(crate) stakes: Stakes,
-    pub(crate) tasks: Vec<Task>,
+    pub stakes: Stakes,
+    pub tasks: Vec<Task>,
     /// The work that is left when its script is done.
-    pub(crate) afterwards: Vec<Chore>,
+    pub afterwards: Vec<Chore>,
     /// What its script still does if the operator has started the nodes before. `None` if the script must come first.
-    pub(crate) title_after_starts: Option<Sentence>,
+    pub title_after_starts: Option<Sentence>,
     /// The directives whose running values it gives to the next start.
-    pub(crate) keeps: Vec<&'static str>,
+    pub keeps: Vec<&'static str>,
 }
 
 /// All acts for one node, then for the next one.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Task {
-    pub(crate) nodes: Vec<String>,
-    pub(crate) acts: Vec<Act>,
+pub struct Task {
+    pub nodes: Vec<String>,
+    pub acts: Vec<Act>,
 }
 
-pub(crate) fn meet(node: &str) -> Act {
+pub fn meet(node: &str) -> Act {
     Act::Send(words_with("CLUSTER MEET", Word::Address(node.to_owned())))
 }
 
 /// It waits, so that `then` counts from the end of each later step.
-pub(crate) fn first_step(any_running: &str) -> NewStep {
+pub fn first_step(any_running: &str) -> NewStep {
     NewStep::new("poll", "PING")
         .set("on", any_running)
         .set("until", "PONG")
 }
 
 impl Change {
-    pub(crate) fn new(title: impl Into<Sentence>) -> Self {
+    pub fn new(title: impl Into<Sentence>) -> Self {
         Self {
             title: title.into(),
             ..Self::default()
         }
     }
 
-    pub(crate) fn on(&mut self, node: &str, acts: impl IntoIterator<Item = Act>) {
+    pub fn on(&mut self, node: &str, acts: impl IntoIterator<Item = Act>) {
         self.on_each([node], acts);
     }
 
-    pub(crate) fn on_each<'a>(
+    pub fn on_each<'a>(
         &mut self,
         nodes: impl IntoIterator<Item = &'a str>,
         acts: impl IntoIterator<Item = Act>,
@@ -79,7 +80,7 @@ impl Change {
     }
 
     /// This change, and then another one.
-    pub(crate) fn then(&self, next: &Self) -> Self {
+    pub fn then(&self, next: &Self) -> Self {
         let title = match self.tasks.is_empty() || self.title.is_empty() {
             true => next.title.clone(),
             false => sentence!("{}. {}", self.title, next.title),
@@ -97,12 +98,12 @@ impl Change {
     }
 
     /// Whether it assumes another cause than the one that the drill of the cluster has.
-    pub(crate) fn has_guess(&self) -> bool {
+    pub fn has_guess(&self) -> bool {
         self.acts().any(|it| *it.1 == Act::ByHand(Work::Find))
     }
 
     /// Each act with its node, in order.
-    pub(crate) fn acts(&self) -> impl Iterator<Item = (&str, &Act)> {
+    pub fn acts(&self) -> impl Iterator<Item = (&str, &Act)> {
         let nodes = self
             .tasks
             .iter()
@@ -110,13 +111,13 @@ impl Change {
         nodes.flat_map(|(node, task)| task.acts.iter().map(move |act| (node.as_str(), act)))
     }
 
-    pub(crate) fn all_steps(&self) -> Vec<Step> {
+    pub fn all_steps(&self) -> Vec<Step> {
         self.acts()
             .flat_map(|(node, act)| act.steps(node))
             .collect()
     }
 
-    pub(crate) fn needs_config(&self) -> bool {
+    pub fn needs_config(&self) -> bool {
         self.all_steps()
             .iter()
             .any(|step| step.words().contains(&Word::Config))
@@ -124,7 +125,7 @@ impl Change {
 
     /// The steps of a drill. The first one gets no time here. The last one waits until the cluster has settled, which ends
     /// the drill.
-    pub(crate) fn steps(&self, any_running: &str) -> (NewStep, Vec<NewStep>) {
+    pub fn steps(&self, any_running: &str) -> (NewStep, Vec<NewStep>) {
         let mut steps = step::in_drill(&self.all_steps());
         steps.push(NewStep::new("wait", "settled").set("then", "0s"));
         (first_step(any_running), steps)

@@ -7,13 +7,13 @@ use redrill_sim::checkers::describe_slots;
 use super::step::{Action, Fact, Step, Word, words_with};
 use super::{Act, Change};
 
-pub(crate) const NO_RESHARDING: &str = "Make sure first that no resharding runs.";
+pub const NO_RESHARDING: &str = "Make sure first that no resharding runs.";
 
 /// The most pairs of masters in a title.
 const MOST_NAMED: usize = 3;
 
 /// The slots that one master imports from another.
-pub(crate) struct Import<'a> {
+pub struct Import<'a> {
     target: &'a str,
     /// Such a target knows no owner of a slot and would refuse the keys, so it is told the owner first.
     is_down: bool,
@@ -23,7 +23,7 @@ pub(crate) struct Import<'a> {
 
 impl<'a> Import<'a> {
     /// For a target that serves.
-    pub(crate) fn new(source: &'a str, target: &'a str, slots: &SlotSet) -> Self {
+    pub fn new(source: &'a str, target: &'a str, slots: &SlotSet) -> Self {
         Self {
             target,
             is_down: false,
@@ -33,7 +33,7 @@ impl<'a> Import<'a> {
     }
 
     /// One for each of the `owners` that has some of the `open` slots of a target.
-    pub(crate) fn all(
+    pub fn all(
         (target, is_down): (&'a str, bool),
         open: &[SlotRange],
         owners: impl Iterator<Item = (&'a str, &'a [SlotRange])>,
@@ -75,7 +75,7 @@ pub(super) fn step(target: &str, slots: &[SlotRange], source: &str) -> Step {
 }
 
 /// `None` without imports.
-pub(crate) fn finish(imports: &[Import<'_>]) -> Option<Change> {
+pub fn finish(imports: &[Import<'_>]) -> Option<Change> {
     let titles = imports.iter().map(|import| {
         sentence!(
             "Move the rest of {} from {} to {}",

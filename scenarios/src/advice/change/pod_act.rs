@@ -8,7 +8,7 @@ use crate::drill::written::NewStep;
 
 /// The node of its task says which StatefulSet is meant.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum PodAct {
+pub enum PodAct {
     /// Changes keys of the template. With `on_delete`, no pod is replaced yet. Otherwise a rolling update follows.
     Patch {
         revision: String,
@@ -39,7 +39,7 @@ pub(crate) enum PodAct {
 }
 
 impl PodAct {
-    pub(crate) fn steps(&self, node: &str) -> Vec<Step> {
+    pub fn steps(&self, node: &str) -> Vec<Step> {
         let step = Step::new(node, Action::Pod(self.clone()));
         let Self::Replace { is_replica, .. } = self else {
             return vec![step];
@@ -51,7 +51,7 @@ impl PodAct {
     }
 
     /// `None` if it changes only the keys of the cluster.
-    pub(crate) fn step(&self, node: &str) -> Option<NewStep> {
+    pub fn step(&self, node: &str) -> Option<NewStep> {
         Some(match self {
             Self::Patch {
                 revision,
@@ -72,7 +72,7 @@ impl PodAct {
     }
 
     /// How many pods it replaces or ends at most, one after another.
-    pub(crate) fn pods(&self, scenario: &Scenario) -> u64 {
+    pub fn pods(&self, scenario: &Scenario) -> u64 {
         match self {
             Self::Patch {
                 on_delete: false, ..

@@ -12,31 +12,31 @@ use super::step::{Fact, Step};
 use super::{Act, Change, Task, Work};
 
 /// People skip a longer list.
-pub(crate) const MOST_CAUTIONS: usize = 2;
+pub const MOST_CAUTIONS: usize = 2;
 
 /// The place before all tasks.
 const BEGINNING: usize = 0;
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(crate) struct Stakes {
+pub struct Stakes {
     /// They are stopped. A start could overwrite the copy to keep, or give slots two masters.
-    pub(crate) must_not_run: IndexSet<String>,
+    pub must_not_run: IndexSet<String>,
     /// Their slots get a master without their keys.
-    pub(crate) given_up: IndexSet<String>,
+    pub given_up: IndexSet<String>,
     /// The other nodes will not know them.
-    pub(crate) forgotten: IndexSet<String>,
+    pub forgotten: IndexSet<String>,
     /// These nodes load their files, and would then overwrite a copy.
-    pub(crate) to_kill: IndexSet<String>,
+    pub to_kill: IndexSet<String>,
     /// Another node answers at the old address of these masters, and a replica that starts would copy it.
-    pub(crate) displaced: IndexSet<String>,
+    pub displaced: IndexSet<String>,
     /// These nodes are down, and overwrite their files when they start.
-    pub(crate) files: IndexSet<String>,
+    pub files: IndexSet<String>,
     /// These run, and will copy another node.
-    pub(crate) memory: IndexSet<String>,
+    pub memory: IndexSet<String>,
 }
 
 impl Stakes {
-    pub(crate) fn with(&self, other: &Self) -> Self {
+    pub fn with(&self, other: &Self) -> Self {
         Self {
             must_not_run: &self.must_not_run | &other.must_not_run,
             given_up: &self.given_up | &other.given_up,
@@ -48,7 +48,7 @@ impl Stakes {
         }
     }
 
-    pub(crate) fn overwrite(&mut self, node: &str, runs: bool) {
+    pub fn overwrite(&mut self, node: &str, runs: bool) {
         let place = if runs {
             &mut self.memory
         } else {
@@ -122,7 +122,7 @@ impl Change {
 
     /// Puts the save of running nodes before the first start, if the change starts `heir`. An heir that runs may be elected
     /// or found after the act of any node, so the save then comes before the first act.
-    pub(crate) fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
+    pub fn save_before(&mut self, heir: Option<&str>, save: Option<Chore>) {
         let tasks = || self.tasks.iter();
         let is_started = heir.is_some_and(|heir| self.starts(heir));
         let start = if is_started { self.first_start() } else { None };
@@ -173,7 +173,7 @@ impl Change {
 
     /// Turns its stakes into steps, and into the work that follows it. The cautions of rules become remarks if there is no
     /// room.
-    pub(crate) fn with_precautions(mut self) -> Self {
+    pub fn with_precautions(mut self) -> Self {
         let stakes = std::mem::take(&mut self.stakes);
         self.save_before(None, Chore::of(Kind::SaveMemory, stakes.memory));
         let unsaved = self.save_before_starts(stakes.files);
@@ -214,7 +214,7 @@ impl Change {
     }
 
     /// Its chores in one or two sentences, for the results that have no room for each step.
-    pub(crate) fn precautions(&self) -> Vec<Sentence> {
+    pub fn precautions(&self) -> Vec<Sentence> {
         let during = self.acts().flat_map(|(_, act)| act.chores());
         let all: Vec<&Chore> = during.chain(&self.afterwards).collect();
         let names = |kinds: &[Kind]| {

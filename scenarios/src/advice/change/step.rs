@@ -10,25 +10,25 @@ use redrill_sim::scenario::Scenario;
 use super::act::Work;
 use super::durations::{copy_us, gossip_s, replacement_us};
 use super::pod_act::PodAct;
+use crate::advice::change::shard_data::Count;
+use crate::advice::change::shard_data::Position;
 use crate::drill::written::NewStep;
-use crate::import::facts::copies::Count;
-use crate::import::read::look::Position;
 
 /// The size of a shard is often unknown, and people need time too.
 const LEAST_LONG_WAIT_S: u64 = 600;
 const LEAST_SHORT_WAIT_S: u64 = 30;
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Step {
-    pub(crate) node: String,
-    pub(crate) before: Vec<Check>,
-    pub(crate) action: Action,
+pub struct Step {
+    pub node: String,
+    pub before: Vec<Check>,
+    pub action: Action,
     /// If there are some and they hold already, the step is done.
-    pub(crate) after: Vec<Check>,
+    pub after: Vec<Check>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Action {
+pub enum Action {
     None,
     /// The reply must be `OK`.
     Send(Vec<Word>),
@@ -51,7 +51,7 @@ pub(crate) enum Action {
 
 /// A word of a command.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Word {
+pub enum Word {
     Text(String),
     /// `CONFIG`, which a site can rename.
     Config,
@@ -68,14 +68,14 @@ pub(crate) enum Word {
 }
 
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) struct Check {
-    pub(crate) node: String,
-    pub(crate) fact: Fact,
+pub struct Check {
+    pub node: String,
+    pub fact: Fact,
 }
 
 /// What can be asked of a node. `script/runtime/conditions.sh` finds it true, false or unanswered.
 #[derive(Clone, PartialEq, Debug)]
-pub(crate) enum Fact {
+pub enum Fact {
     Answers,
     /// It may still load its data.
     Runs,
@@ -153,25 +153,25 @@ pub(crate) enum Fact {
 }
 
 /// The words of a command without quotes.
-pub(crate) fn words(command: &str) -> Vec<Word> {
+pub fn words(command: &str) -> Vec<Word> {
     command.split(' ').map(Word::text).collect()
 }
 
-pub(crate) fn words_with(command: &str, last: Word) -> Vec<Word> {
+pub fn words_with(command: &str, last: Word) -> Vec<Word> {
     words(command).into_iter().chain([last]).collect()
 }
 
-pub(crate) fn config(rest: &[&str]) -> Vec<Word> {
+pub fn config(rest: &[&str]) -> Vec<Word> {
     let rest = rest.iter().copied().map(Word::text);
     [Word::Config].into_iter().chain(rest).collect()
 }
 
 impl Word {
-    pub(crate) fn text(text: &str) -> Self {
+    pub fn text(text: &str) -> Self {
         Self::Text(text.to_owned())
     }
 
-    pub(crate) fn old_id(name: &str) -> Self {
+    pub fn old_id(name: &str) -> Self {
         Self::OldId {
             name: name.to_owned(),
             id: None,
@@ -179,14 +179,14 @@ impl Word {
     }
 
     /// The node whose present id or address it is.
-    pub(crate) fn node(&self) -> Option<&str> {
+    pub fn node(&self) -> Option<&str> {
         match self {
             Self::Id(name) | Self::Address(name) => Some(name),
             Self::Text(_) | Self::Config | Self::OldId { .. } | Self::Password(_) => None,
         }
     }
 
-    pub(crate) fn in_drill(&self) -> String {
+    pub fn in_drill(&self) -> String {
         match self {
             Self::Text(text) if text.is_empty() || text.contains(' ') => format!("\"{text}\""),
             Self::Text(text) | Self::Password(text) => text.clone(),
@@ -204,7 +204,7 @@ fn drill_command(command: &[Word]) -> String {
 }
 
 impl Fact {
-    pub(crate) fn on(self, node: &str) -> Check {
+    pub fn on(self, node: &str) -> Check {
         Check {
             node: node.to_owned(),
             fact: self,
@@ -303,7 +303,7 @@ impl Fact {
     }
 
     /// The other node that it is compared with.
-    pub(crate) fn holder(&self) -> Option<&str> {
+    pub fn holder(&self) -> Option<&str> {
         if let Self::CopiedBy(holder)
         | Self::KeysAreOn(holder)
         | Self::LoadedLike(holder)
@@ -326,7 +326,7 @@ impl Fact {
 
 impl Check {
     /// Its own node, and the one that it is compared with.
-    pub(crate) fn asked(&self) -> impl Iterator<Item = &str> {
+    pub fn asked(&self) -> impl Iterator<Item = &str> {
         [self.node.as_str()].into_iter().chain(self.fact.holder())
     }
 
@@ -336,7 +336,7 @@ impl Check {
 }
 
 impl Action {
-    pub(crate) const fn changes_cluster(&self) -> bool {
+    pub const fn changes_cluster(&self) -> bool {
         match self {
             Self::None
             | Self::Sleep { .. }
@@ -349,7 +349,7 @@ impl Action {
     }
 
     /// Empty if it sends none.
-    pub(crate) fn command(&self) -> &[Word] {
+    pub fn command(&self) -> &[Word] {
         match self {
             Self::Send(command) | Self::Try(command) => command,
             Self::None
@@ -382,7 +382,7 @@ impl Action {
 }
 
 impl Step {
-    pub(crate) fn new(node: &str, action: Action) -> Self {
+    pub fn new(node: &str, action: Action) -> Self {
         Self {
             node: node.to_owned(),
             before: Vec::new(),
@@ -392,31 +392,31 @@ impl Step {
     }
 
     /// Adds conditions before, on its own node.
-    pub(crate) fn only_if(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
+    pub fn only_if(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
         self.before
             .extend(facts.into_iter().map(|fact| fact.on(&self.node)));
         self
     }
 
     /// Adds conditions after, on its own node.
-    pub(crate) fn until(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
+    pub fn until(mut self, facts: impl IntoIterator<Item = Fact>) -> Self {
         self.after
             .extend(facts.into_iter().map(|fact| fact.on(&self.node)));
         self
     }
 
-    pub(crate) fn checks(&self) -> impl Iterator<Item = &Check> {
+    pub fn checks(&self) -> impl Iterator<Item = &Check> {
         self.before.iter().chain(&self.after)
     }
 
     /// The words of its action and its conditions.
-    pub(crate) fn words(&self) -> Vec<Word> {
+    pub fn words(&self) -> Vec<Word> {
         let asked = self.checks().filter_map(|check| check.fact.word());
         self.action.command().iter().cloned().chain(asked).collect()
     }
 
     /// Its own node, unless only its files matter, and then the others that it asks or names.
-    pub(crate) fn nodes(&self) -> indexmap::IndexSet<String> {
+    pub fn nodes(&self) -> indexmap::IndexSet<String> {
         let asked = self.checks().map(|check| check.node.clone());
         let words = self.words();
         let named = words.iter().filter_map(Word::node).map(str::to_owned);
@@ -432,7 +432,7 @@ impl Step {
     }
 
     /// The longest time that it needs in a simulation in which nothing goes wrong.
-    pub(crate) fn longest_us(&self, scenario: &Scenario) -> u64 {
+    pub fn longest_us(&self, scenario: &Scenario) -> u64 {
         const SECOND_US: u64 = 1_000_000;
         let action_us = match &self.action {
             Action::None | Action::CompareKeys { .. } => 0,
@@ -456,7 +456,7 @@ impl Step {
     }
 
     /// The time limit on a real cluster, for its action and for each of its two waits.
-    pub(crate) fn limit_s(&self, scenario: &Scenario) -> u64 {
+    pub fn limit_s(&self, scenario: &Scenario) -> u64 {
         let is_slow = matches!(
             self.action,
             Action::Import { .. } | Action::Pod(_) | Action::ByHand(_)
@@ -472,17 +472,17 @@ impl Step {
 }
 
 /// For a wait of a runbook. All runs have ended it within the drill.
-pub(crate) fn drill_limit_s(scenario: &Scenario) -> u64 {
+pub fn drill_limit_s(scenario: &Scenario) -> u64 {
     LEAST_LONG_WAIT_S.max(scenario.duration_us.div_ceil(1_000_000))
 }
 
 /// For what needs only gossip. A failed election is repeated after four node-timeouts.
-pub(crate) fn short_limit_s(scenario: &Scenario) -> u64 {
+pub fn short_limit_s(scenario: &Scenario) -> u64 {
     LEAST_SHORT_WAIT_S + 4 * gossip_s(scenario)
 }
 
 /// The steps of a drill, each after the one before is done.
-pub(crate) fn in_drill(steps: &[Step]) -> Vec<NewStep> {
+pub fn in_drill(steps: &[Step]) -> Vec<NewStep> {
     let mut written = Vec::new();
     let mut sleep_s = 0;
     for step in steps {

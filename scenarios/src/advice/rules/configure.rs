@@ -12,7 +12,7 @@ use crate::drill::operations::ConfigFile;
 use crate::layout::Layout;
 
 /// Without `CONFIG` and without another way, the change still has that command, and the caller must reject it.
-pub(crate) fn set(layout: &Layout, nodes: &[&str], setting: &Setting) -> Change {
+pub fn set(layout: &Layout, nodes: &[&str], setting: &Setting) -> Change {
     if !layout.operations.has_config()
         && let Some(change) = by_restarts(layout, nodes, setting)
     {
@@ -31,12 +31,7 @@ pub(crate) fn set(layout: &Layout, nodes: &[&str], setting: &Setting) -> Change 
 }
 
 /// The `refused` replicas try it first. `password` is quoted as in a drill. The change has no title.
-pub(crate) fn set_masterauth(
-    layout: &Layout,
-    refused: &[&str],
-    nodes: &[&str],
-    password: &str,
-) -> Change {
+pub fn set_masterauth(layout: &Layout, refused: &[&str], nodes: &[&str], password: &str) -> Change {
     let mut first = Change::default();
     first.on_each(
         refused.iter().copied(),

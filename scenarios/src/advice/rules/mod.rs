@@ -1,17 +1,8 @@
-//! Rules propose changes. They run nothing, so they may be simple and wrong.
+//! Rules that propose changes to a healthy cluster. They run nothing, so they may be simple and wrong.
 
-mod configure;
-pub(crate) mod dead_ends;
-pub(crate) mod disagreements;
-pub(crate) mod membership;
-pub(crate) mod moves;
-pub(crate) mod next_start;
-pub(crate) mod placement;
-pub(crate) mod pods;
-pub(crate) mod promotions;
-pub(crate) mod restore;
-mod returned_slots;
-pub(crate) mod returns;
-pub(crate) mod settings;
-pub(crate) mod trade_offs;
-pub(crate) mod unowned_slots;
+pub mod configure;
+pub mod moves;
+pub mod next_start;
+pub mod placement;
+pub mod settings;
+pub mod trade_offs;

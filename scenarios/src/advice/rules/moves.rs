@@ -28,20 +28,20 @@ const PINNED: &str = "Until the moves end, some replicas have cluster-allow-repl
 
 /// The place of a node in the cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Seat {
+pub struct Seat {
     /// `None`: it belongs to no shard, or cannot be used.
-    pub(crate) shard: Option<usize>,
-    pub(crate) is_master: bool,
+    pub shard: Option<usize>,
+    pub is_master: bool,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Mover {
-    pub(crate) name: String,
-    pub(crate) now: Seat,
-    pub(crate) wanted: Seat,
+pub struct Mover {
+    pub name: String,
+    pub now: Seat,
+    pub wanted: Seat,
     /// Whether the others know it.
-    pub(crate) is_member: bool,
-    pub(crate) may_stand: bool,
+    pub is_member: bool,
+    pub may_stand: bool,
 }
 
 struct Way {
@@ -62,7 +62,7 @@ struct Way {
 }
 
 /// `None` if there is no way, or nothing to do.
-pub(crate) fn change(nodes: &[Mover], layout: &Layout) -> Option<Change> {
+pub fn change(nodes: &[Mover], layout: &Layout) -> Option<Change> {
     let scenario = &layout.scenario;
     let may_migrate = |node: &usize| {
         let known = layout.find(&nodes[*node].name);

@@ -13,7 +13,7 @@ use crate::advice::change::act::{Act, Setting, Work};
 use crate::drill::Difference;
 use crate::layout::Layout;
 
-pub(crate) fn keep_running(layout: &Layout) -> Option<Change> {
+pub fn keep_running(layout: &Layout) -> Option<Change> {
     let mut change = Change::default();
     let mut directives = IndexSet::new();
     let mut rewritten = IndexSet::new();

@@ -71,7 +71,7 @@ fn seats(layout: &Layout) -> Vec<Seat> {
 }
 
 /// The hosts and zones whose loss the rule expects to stop the cluster.
-pub(crate) fn weak_places(layout: &Layout) -> Vec<Place> {
+pub fn weak_places(layout: &Layout) -> Vec<Place> {
     let stops = Search::new(layout).flaws().stops;
     layout
         .places()
@@ -83,7 +83,7 @@ pub(crate) fn weak_places(layout: &Layout) -> Vec<Place> {
 }
 
 /// A better placement of the nodes that exist.
-pub(crate) fn of_existing(layout: &Layout) -> Option<Change> {
+pub fn of_existing(layout: &Layout) -> Option<Change> {
     let ways = [(true, false), (false, false), (false, true)];
     let each = ways.map(|(fails_over_first, begins_with_replicas)| {
         let mut search = Search::new(layout);
@@ -100,7 +100,7 @@ pub(crate) fn of_existing(layout: &Layout) -> Option<Change> {
 }
 
 /// The same with further nodes, each on a new host in one of the zones.
-pub(crate) fn with_new_nodes(layout: &Layout) -> Option<Change> {
+pub fn with_new_nodes(layout: &Layout) -> Option<Change> {
     let (mut search, places) = (Search::new(layout), layout.places());
     let zones = &layout.scenario.cluster.zones;
     let place_of = |zone: &String| {
@@ -130,7 +130,7 @@ pub(crate) fn with_new_nodes(layout: &Layout) -> Option<Change> {
 }
 
 /// The way back to the roles of `wanted`, which has the same nodes and shards.
-pub(crate) fn back_to(layout: &Layout, wanted: &Layout) -> Option<Change> {
+pub fn back_to(layout: &Layout, wanted: &Layout) -> Option<Change> {
     let (mut search, theirs) = (Search::new(layout), seats(wanted));
     for (node, seat) in search.seats.iter_mut().enumerate() {
         *seat = Some(theirs[wanted.find(layout.name(node))?])

@@ -12,11 +12,11 @@ use crate::layout::Layout;
 use crate::layout::logins::{locked_out, masters_without_password};
 
 /// A rule gets the cluster and what the failures do to it.
-pub(crate) type Rule = fn(&Layout, &[Effect]) -> Option<Change>;
+pub type Rule = fn(&Layout, &[Effect]) -> Option<Change>;
 
-pub(crate) const OF_FILES: [Rule; 2] = [append_only_file, sync_each_second];
-pub(crate) const OF_ELECTIONS: [Rule; 1] = [allow_failovers];
-pub(crate) const OF_MIGRATION: [Rule; 1] = [allow_migration];
+pub const OF_FILES: [Rule; 2] = [append_only_file, sync_each_second];
+pub const OF_ELECTIONS: [Rule; 1] = [allow_failovers];
+pub const OF_MIGRATION: [Rule; 1] = [allow_migration];
 
 /// The nodes that run, replicas first: they can pause for a fork without harm.
 fn running(layout: &Layout) -> Vec<usize> {
@@ -91,7 +91,7 @@ pub(super) fn sync_each_second(layout: &Layout, effects: &[Effect]) -> Option<Ch
 
 /// Masters need it too, for the day when they become replicas. If the files lack it, `CONFIG REWRITE` is not enough,
 /// because replicas that are in sync do not prove that each node has it.
-pub(crate) fn masterauth(layout: &Layout) -> Option<Change> {
+pub fn masterauth(layout: &Layout) -> Option<Change> {
     let refused = locked_out(layout);
     let mut differences = layout.next_start.differences.iter();
     let is_needed = !refused.is_empty()

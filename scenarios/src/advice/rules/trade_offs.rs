@@ -18,11 +18,11 @@ pub(crate) struct TradeOff {
     pub(crate) family: &'static str,
     /// Whether nodes then wait longer for a silent master.
     pub(crate) waits_longer: bool,
-    pub(crate) settings: Vec<Setting>,
+    pub settings: Vec<Setting>,
     /// What must be set too, so that they lose no data.
     pub(crate) safeguard: Option<Setting>,
-    pub(crate) how: &'static str,
-    pub(crate) cautions: Vec<String>,
+    pub how: &'static str,
+    pub cautions: Vec<String>,
 }
 
 /// Proposed node-timeouts are multiples of this.

@@ -24,35 +24,35 @@ use crate::layout::{Layout, Nodes};
 
 /// A change as a drill.
 #[derive(Clone, Debug)]
-pub(crate) struct Application {
+pub struct Application {
     change: Change,
     /// Whether a node has restarted before we came. What it has kept is for the reader to check.
     has_unknown_past: bool,
     /// The cluster with the new nodes as spare ones, and without what a person has repaired by hand.
-    pub(crate) layout: Layout,
-    pub(crate) drill: NewDrill,
-    pub(crate) scenario: Scenario,
+    pub layout: Layout,
+    pub drill: NewDrill,
+    pub scenario: Scenario,
 }
 
 /// A change that has worked in all its runs.
 #[derive(Clone, Debug)]
-pub(crate) struct Applied {
-    pub(crate) after: Layout,
+pub struct Applied {
+    pub after: Layout,
     /// The greatest of each.
-    pub(crate) cost: Cost,
+    pub cost: Cost,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Cost {
-    pub(crate) took_ms: f64,
+pub struct Cost {
+    pub took_ms: f64,
     /// `None` if the cluster was down before.
     stop_ms: Option<f64>,
     exposure: Exposure,
-    pub(crate) loss: Loss,
+    pub loss: Loss,
 }
 
 /// The time within which a change must be done.
-pub(crate) fn limit_us(scenario: &Scenario, change: &Change) -> u64 {
+pub fn limit_us(scenario: &Scenario, change: &Change) -> u64 {
     let steps = change.all_steps();
     let each = steps.iter().map(|step| step.longest_us(scenario));
     Settling::longest_us(scenario) + 10_000_000 + each.sum::<u64>()
@@ -61,7 +61,7 @@ pub(crate) fn limit_us(scenario: &Scenario, change: &Change) -> u64 {
 impl Application {
     /// # Errors
     /// Why the drill is invalid.
-    pub(crate) fn new(before: &Layout, change: &Change) -> Result<Self, String> {
+    pub fn new(before: &Layout, change: &Change) -> Result<Self, String> {
         let layout = prepared(before, change)?;
         let running = layout.running();
         let (first, steps) = change.steps(layout.name(*running.first().ok_or("no node runs")?));
@@ -99,7 +99,7 @@ impl Application {
 
     /// # Errors
     /// Why the change has not worked.
-    pub(crate) fn result(&self, trials: &[Trial]) -> Result<Applied, Sentence> {
+    pub fn result(&self, trials: &[Trial]) -> Result<Applied, Sentence> {
         let seen = trials
             .iter()
             .map(|trial| worked(trial, &self.layout.real_names))
@@ -177,7 +177,7 @@ impl Application {
 }
 
 /// The cluster as if its pods had what a change gives them. Nothing runs.
-pub(crate) fn as_if(layout: &Layout, change: &Change) -> Result<Layout, String> {
+pub fn as_if(layout: &Layout, change: &Change) -> Result<Layout, String> {
     with_patches(prepared(layout, change)?, change)
 }
 
@@ -220,7 +220,7 @@ fn settings(change: &Change) -> impl Iterator<Item = (&'static str, &str)> {
 }
 
 /// The cluster on which the steps of a change run.
-pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
+pub fn prepared(before: &Layout, change: &Change) -> Result<Layout, String> {
     let (mut layout, mut set) = (before.clone(), indexmap::IndexSet::new());
     for (name, act) in change.acts() {
         let with_condition = |layout: &Layout, condition| {
@@ -277,7 +277,7 @@ pub(crate) fn prepared(before: &Layout, change: &Change) -> Result<Layout, Strin
 }
 
 /// With an empty node on a host of its own.
-pub(crate) fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String> {
+pub fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layout, String> {
     let zone = layout
         .scenario
         .cluster
@@ -332,7 +332,7 @@ pub(crate) fn with_spare(layout: &Layout, name: &str, zone: &str) -> Result<Layo
 }
 
 /// Gives the nodes the roles that they have in a state. One that does not run stays in its shard.
-pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeInfo]) {
+pub fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeInfo]) {
     let owner = |slot: u16| {
         state
             .running()
@@ -374,12 +374,12 @@ pub(crate) fn take_roles(nodes: &mut Nodes, state: &ClusterState, infos: &[NodeI
 
 impl Cost {
     /// Whether clients hardly notice it.
-    pub(crate) fn is_slight(&self) -> bool {
+    pub fn is_slight(&self) -> bool {
         self.loss == Loss::Nothing && self.stop_ms.is_some_and(|it| it < NOTICED_MS)
     }
 
     /// Such as `takes 5 s, stops no write and loses no key`.
-    pub(crate) fn in_words(&self) -> String {
+    pub fn in_words(&self) -> String {
         let took = match self.took_ms < 1000.0 {
             true => "takes less than a second".to_owned(),
             false => format!("takes {}", rough_time(self.took_ms)),
@@ -399,7 +399,7 @@ impl Cost {
         list(&Vec::from_iter([took].into_iter().chain(stop).chain(loss)))
     }
 
-    pub(crate) fn sentences(&self) -> String {
+    pub fn sentences(&self) -> String {
         let unknown = if self.loss == Loss::Unknown {
             " What is lost is unknown."
         } else {

@@ -1,9 +1,9 @@
 //! One run, and what advice needs to know about it.
 
-pub(crate) mod apply;
-pub(crate) mod pod_keys;
+pub mod apply;
+pub mod pod_keys;
 mod quotes;
-pub(crate) mod unknown_cases;
+pub mod unknown_cases;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -36,45 +36,45 @@ const RATE: f64 = 20.0;
 const MOST_WRITES: f64 = 500_000.0;
 
 /// Planned work should stop writes for less than this.
-pub(crate) const NOTICED_MS: f64 = 1000.0;
+pub const NOTICED_MS: f64 = 1000.0;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Trial {
-    pub(crate) summary: RunSummary,
+pub struct Trial {
+    pub summary: RunSummary,
     /// `None` if the cluster did not form, or the run was stopped.
-    pub(crate) seen: Option<Seen>,
+    pub seen: Option<Seen>,
     repetition: Arc<Repetition>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
-    pub(crate) nodes: Vec<NodeInfo>,
+pub struct Seen {
+    pub nodes: Vec<NodeInfo>,
     /// When the drill ends, before its faults are undone.
-    pub(crate) at_end: ClusterState,
+    pub at_end: ClusterState,
     /// After that, and after the time to recover.
-    pub(crate) healed: ClusterState,
+    pub healed: ClusterState,
     /// The longest time in which a slot took no writes. What begins when the faults are undone is our doing, and does
     /// not count.
-    pub(crate) stop_ms: f64,
+    pub stop_ms: f64,
     /// Whether a slot took no writes when the drill ended.
-    pub(crate) is_open: bool,
-    pub(crate) loss: Loss,
+    pub is_open: bool,
+    pub loss: Loss,
     /// The first step that was refused, or waited in vain. In a run with a repair, only its steps count.
-    pub(crate) obstacle: Option<String>,
+    pub obstacle: Option<String>,
     /// From the first step that waited to the last thing that an operator did.
-    pub(crate) took_ms: f64,
+    pub took_ms: f64,
     pub(crate) exposure: Exposure,
     lasted_us: u64,
     /// The nodes that have got another address.
-    pub(crate) moved: BTreeSet<String>,
+    pub moved: BTreeSet<String>,
     /// The last host of each node that has got a new pod.
-    pub(crate) hosts: BTreeMap<String, String>,
-    pub(crate) has_stop_by_probe: bool,
+    pub hosts: BTreeMap<String, String>,
+    pub has_stop_by_probe: bool,
     /// The first time that a probe stopped a node, as a sentence without its full stop. It may be after the faults were
     /// undone: a cluster counts as settled while a replica still copies.
-    pub(crate) stop_by_probe: Option<String>,
+    pub stop_by_probe: Option<String>,
     /// What Kubernetes was still at when the drill ended.
-    pub(crate) unfinished: Option<String>,
+    pub unfinished: Option<String>,
 }
 
 impl Trial {
@@ -82,7 +82,7 @@ impl Trial {
     ///
     /// # Errors
     /// If no seed of this scenario can be run.
-    pub(crate) fn watched(
+    pub fn watched(
         scenario: &Scenario,
         seed: u64,
         command: &str,
@@ -115,21 +115,21 @@ impl Trial {
 
     /// # Errors
     /// As [`Self::watched`].
-    pub(crate) fn run(scenario: &Scenario, seed: u64) -> Result<Self, RunError> {
+    pub fn run(scenario: &Scenario, seed: u64) -> Result<Self, RunError> {
         Self::watched(scenario, seed, "", &|_| ())
     }
 
     /// The simulated time of the whole run, or 0 if it did not finish.
-    pub(crate) fn lasted_us(&self) -> u64 {
+    pub fn lasted_us(&self) -> u64 {
         self.seen.as_ref().map_or(0, |seen| seen.lasted_us)
     }
 
-    pub(crate) fn aftermath(&self) -> Option<&Aftermath> {
+    pub fn aftermath(&self) -> Option<&Aftermath> {
         self.summary.measures.as_ref()?.aftermath.as_ref()
     }
 
     /// What the run has destroyed, if that is more than the writes around a failure.
-    pub(crate) fn destroyed(&self) -> Option<Sentence> {
+    pub fn destroyed(&self) -> Option<Sentence> {
         match self.seen.as_ref()?.loss {
             Loss::Shard => {
                 let shards = &self.summary.measures.as_ref()?.lost_shards;
@@ -335,7 +335,7 @@ pub(crate) fn client_name(layout: &Layout, wanted: &str) -> String {
 
 /// A drill with old data and a client for each shard, which ends after `most_us` at the latest. `more` are the keys of a
 /// further client.
-pub(crate) fn loaded(layout: &Layout, most_us: u64, more: &[(&str, Value)]) -> NewDrill {
+pub fn loaded(layout: &Layout, most_us: u64, more: &[(&str, Value)]) -> NewDrill {
     let writes_at_1 = (layout.masters().len() + 1) as f64 * most_us as f64 / 1e6;
     let rate = (MOST_WRITES / writes_at_1 * 10.0)
         .floor()
@@ -370,6 +370,6 @@ pub(crate) fn loaded(layout: &Layout, most_us: u64, more: &[(&str, Value)]) -> N
 }
 
 /// It comes last, so that the steps that people read about begin with number 1.
-pub(crate) fn preload() -> NewStep {
+pub fn preload() -> NewStep {
     NewStep::new("preload", "masters").set("before", true)
 }

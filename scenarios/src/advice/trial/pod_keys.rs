@@ -7,7 +7,7 @@ use crate::layout::Layout;
 use crate::layout::changed::tables;
 
 /// The name of a budget that a plan creates.
-pub(crate) const NEW_BUDGET: &str = "redis-cluster-evictions";
+pub const NEW_BUDGET: &str = "redis-cluster-evictions";
 
 fn push(keys: &mut Table, name: &str, table: Table) {
     let mut all = Vec::from_iter(tables(keys, name).into_iter().map(|it| it.clone()));
@@ -32,7 +32,7 @@ pub(crate) fn add_to_set(layout: &Layout, node: &str) -> Result<Layout, String> 
 }
 
 /// The cluster on which the step of an act can run.
-pub(crate) fn prepare(layout: &Layout, node: &str, act: &PodAct) -> Result<Layout, String> {
+pub fn prepare(layout: &Layout, node: &str, act: &PodAct) -> Result<Layout, String> {
     match act {
         PodAct::Patch {
             revision,
@@ -117,7 +117,7 @@ fn with_copy(before: &Layout, node: &str, name: &str) -> Result<Layout, String> 
 }
 
 /// The cluster when all pods have what an act has changed.
-pub(crate) fn finish(layout: &Layout, node: &str, act: &PodAct) -> Result<Layout, String> {
+pub fn finish(layout: &Layout, node: &str, act: &PodAct) -> Result<Layout, String> {
     let PodAct::Patch { keys: new, .. } = act else {
         return Ok(layout.clone());
     };

@@ -31,7 +31,7 @@ impl Repetition {
 
 impl Trial {
     /// The text that `words` finds in this trial. All quotes of a trial must be for the same names.
-    pub(crate) fn quote(
+    pub fn quote(
         &self,
         names: &RealNames,
         words: impl Fn(&Self) -> Option<String>,
@@ -54,18 +54,18 @@ impl Trial {
     }
 
     /// How the first invariant broke.
-    pub(crate) fn broken(&self, names: &RealNames) -> Option<Sentence> {
+    pub fn broken(&self, names: &RealNames) -> Option<Sentence> {
         self.quote(names, |trial| {
             Some(trial.summary.violations.first()?.words.clone())
         })
     }
 
-    pub(crate) fn obstacle(&self, names: &RealNames) -> Option<Sentence> {
+    pub fn obstacle(&self, names: &RealNames) -> Option<Sentence> {
         self.quote(names, |trial| trial.seen.as_ref()?.obstacle.clone())
     }
 
     /// Why the cluster is down while the faults last. It follows from the state, and so needs no further run.
-    pub(crate) fn dead_end(&self, names: &RealNames) -> Option<Sentence> {
+    pub fn dead_end(&self, names: &RealNames) -> Option<Sentence> {
         let in_drill = self.aftermath()?.at_end.first()?.problem.clone();
         let real = self.seen.as_ref().and_then(|seen| {
             let mut nodes = seen.nodes.clone();
@@ -91,7 +91,7 @@ mod tests {
     fn what_the_director_has_written_into_the_log_gets_real_names() {
         let drill = "duration = '3s'\n[[step]]\nat = '1s'\n\
             poll = 'CLUSTER REPLICAS {id:m1}'\non = 'r1'\nuntil = 'm1 is no node here'";
-        let scenario = crate::parse("quoted", "quoted", drill, &[])
+        let scenario = crate::drill::parse("quoted", "quoted", drill, &[])
             .unwrap()
             .scenario;
         let called = |name: &str, pod: &str| Identity {

@@ -8,12 +8,12 @@ use redrill_sim::words::list;
 use crate::drill::unknown::{Tried, Unknown};
 use crate::layout::Layout;
 
-pub(crate) struct Case {
+pub struct Case {
     /// Those of the facts that are not as assumed.
-    pub(crate) keys: Vec<String>,
+    pub keys: Vec<String>,
     /// Completes "if ...".
-    pub(crate) when: String,
-    pub(crate) layout: Layout,
+    pub when: String,
+    pub layout: Layout,
 }
 
 /// A value of an unknown fact, other than the assumed one.
@@ -25,7 +25,7 @@ struct Alternative<'a> {
 
 /// # Errors
 /// Why the drill of a case is invalid.
-pub(crate) fn other_cases(layout: &Layout) -> Result<Vec<Case>, String> {
+pub fn other_cases(layout: &Layout) -> Result<Vec<Case>, String> {
     let cases = combinations(layout).into_iter().map(|choices| {
         let clauses = choices
             .iter()

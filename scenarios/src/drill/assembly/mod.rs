@@ -16,7 +16,7 @@ use super::diagnostic::Diagnostics;
 use super::source::Sources;
 use super::tree::{self, Table};
 use super::validate;
-pub(crate) use on_cluster::is_of_cluster;
+pub use on_cluster::is_of_cluster;
 
 /// The override that runs a drill on the cluster of another one, as `--cluster` does.
 #[must_use]

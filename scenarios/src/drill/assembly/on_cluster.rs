@@ -32,7 +32,7 @@ const OF_CLUSTER: [&str; 11] = [
 const OF_CLUSTER_IF_KNOWN: [&str; 2] = ["disk", "data"];
 
 /// Whether a key at the top of a drill belongs to its cluster.
-pub(crate) fn is_of_cluster(key: &str) -> bool {
+pub fn is_of_cluster(key: &str) -> bool {
     OF_CLUSTER.contains(&key) || OF_CLUSTER_IF_KNOWN.contains(&key)
 }
 

@@ -30,7 +30,6 @@ const GROUPS: [(&str, &str); 5] = [
 
 impl LibraryDrill {
     /// Each with its title. The last has the findings that are not in another one.
-    #[doc(hidden)]
     #[must_use]
     pub fn groups() -> Vec<(&'static str, Vec<Self>)> {
         let group =

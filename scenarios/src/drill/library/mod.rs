@@ -83,7 +83,6 @@ impl LibraryDrill {
         Self::all().find(|drill| drill.name == name)
     }
 
-    #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = Self> {
         let findings = findings::FINDINGS.iter().map(|it| it.drill);
         LIBRARY.iter().copied().chain(findings)

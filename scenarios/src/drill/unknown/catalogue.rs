@@ -4,22 +4,22 @@ use super::logins::{FAILS_AFTER_FAILOVER, FAILS_AFTER_RESTART, WORKS};
 
 /// Something about a real cluster that a key of the drill says.
 #[derive(PartialEq, Eq, Debug)]
-pub(crate) struct Fact {
+pub struct Fact {
     /// The table at the top of the drill, then the end of the path. A node or a revision may stand between them.
-    pub(crate) key: &'static str,
+    pub key: &'static str,
     /// Completes "It is unknown ...".
-    pub(crate) question: &'static str,
+    pub question: &'static str,
     /// Each with a clause that completes "if ...", from the best one to the worst.
-    pub(crate) values: &'static [(&'static str, &'static str)],
-    pub(crate) assumed: Assumed,
-    pub(crate) tried: Tried,
+    pub values: &'static [(&'static str, &'static str)],
+    pub assumed: Assumed,
+    pub tried: Tried,
     /// The command that shows it. `{address}`, `{pod}` and `{kubectl}` stand for those of the cluster.
-    pub(crate) command: &'static str,
+    pub command: &'static str,
 }
 
 /// What a run takes for a plain `"unknown"`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Assumed {
+pub enum Assumed {
     /// This is the default of the key, so the drill runs as without it.
     Default(&'static str),
     Value(&'static str),
@@ -28,7 +28,7 @@ pub(crate) enum Assumed {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Tried {
+pub enum Tried {
     /// Each value by itself, and also with the best and the worst values of the other facts.
     WithOthers,
     /// Its worst value would hide what other facts change. So it joins their worst values in a further case.
@@ -46,7 +46,7 @@ const POD: &str = "{kubectl} get pod {pod} -o yaml";
 
 impl Fact {
     /// Whether an import of a running cluster asks for it.
-    pub(crate) fn is_asked_for(&self) -> bool {
+    pub fn is_asked_for(&self) -> bool {
         [INFO, CONFIG_GET].contains(&self.command)
     }
 }

@@ -8,10 +8,10 @@ use crate::drill::source::{Span, Spanned};
 use crate::drill::stand_ins::FIRST;
 use crate::drill::tree::{Entry, Table, Value};
 
-pub(crate) const KEY: &str = "replica-login";
-pub(crate) const WORKS: &str = "works";
-pub(crate) const FAILS_AFTER_FAILOVER: &str = "fails-after-failover";
-pub(crate) const FAILS_AFTER_RESTART: &str = "fails-after-restart";
+pub const KEY: &str = "replica-login";
+pub const WORKS: &str = "works";
+pub const FAILS_AFTER_FAILOVER: &str = "fails-after-failover";
+pub const FAILS_AFTER_RESTART: &str = "fails-after-restart";
 
 /// A directive that we add for a value of the key. It does not replace one that the drill has.
 struct Directive<'a> {

@@ -4,7 +4,7 @@
 //! replace it with an assumed value before the drill is read, and the rest of the language never sees it.
 
 mod catalogue;
-pub(crate) mod logins;
+pub mod logins;
 
 use tiny_sort::stable::sort_by_key;
 
@@ -12,31 +12,31 @@ use super::diagnostic::{Diagnostics, Draft};
 use super::source::Span;
 use super::tree::{Node, Table, Value};
 use catalogue::{AT_NEXT_START, Assumed, FACTS, RUNNING};
-pub(crate) use catalogue::{Fact, Tried};
+pub use catalogue::{Fact, Tried};
 
-pub(crate) const UNKNOWN: &str = "unknown";
+pub const UNKNOWN: &str = "unknown";
 
 /// As [`UNKNOWN`], for sources that contradict each other.
-pub(crate) const CONFLICT: &str = "conflict";
+pub const CONFLICT: &str = "conflict";
 
 /// An empty value in a list of values.
 const EMPTY: &str = "''";
 
 /// One unknown fact. Several StatefulSets or nodes can share it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Unknown {
-    pub(crate) fact: &'static Fact,
+pub struct Unknown {
+    pub fact: &'static Fact,
     /// From the best one to the worst.
-    pub(crate) values: Vec<String>,
+    pub values: Vec<String>,
     /// `None` if the next start is assumed to have the value that runs.
-    pub(crate) assumed: Option<String>,
-    pub(crate) is_conflict: bool,
+    pub assumed: Option<String>,
+    pub is_conflict: bool,
     /// The keys on the way to each place that has it. The items of a list count from 1, as for `--set`.
     paths: Vec<Vec<String>>,
 }
 
 /// The text for a value that is one of these. Runs assume the first. `word` is [`UNKNOWN`] or [`CONFLICT`].
-pub(crate) fn one_of(word: &str, values: &[&str]) -> String {
+pub fn one_of(word: &str, values: &[&str]) -> String {
     let shown = values
         .iter()
         .map(|value| if value.is_empty() { EMPTY } else { value });
@@ -44,7 +44,7 @@ pub(crate) fn one_of(word: &str, values: &[&str]) -> String {
 }
 
 /// The fact with this key, such as `config.save`, if it may be unknown without a list of values.
-pub(crate) fn fact(key: &str) -> Option<&'static Fact> {
+pub fn fact(key: &str) -> Option<&'static Fact> {
     FACTS.iter().find(|fact| fact.key == key)
 }
 
@@ -170,21 +170,21 @@ impl Search<'_> {
 
 impl Unknown {
     /// Its first place, as `--set` takes it.
-    pub(crate) fn key(&self) -> String {
+    pub fn key(&self) -> String {
         self.paths[0].join(".")
     }
 
-    pub(crate) fn has_key(&self, key: &str) -> bool {
+    pub fn has_key(&self, key: &str) -> bool {
         self.paths.iter().any(|path| path.join(".") == key)
     }
 
     /// The last part of its key, such as the directive.
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         self.paths[0].last().map_or("", String::as_str)
     }
 
     /// Completes "if ..." for one of its values.
-    pub(crate) fn clause(&self, value: &str) -> String {
+    pub fn clause(&self, value: &str) -> String {
         match self.fact.values.iter().find(|(listed, _)| *listed == value) {
             Some((_, clause)) => (*clause).to_owned(),
             None => format!(
@@ -195,7 +195,7 @@ impl Unknown {
     }
 
     /// The same for the value that runs assume.
-    pub(crate) fn assumption(&self) -> String {
+    pub fn assumption(&self) -> String {
         match &self.assumed {
             Some(value) => self.clause(value),
             None => format!("a restart does not change {}", self.name()),
@@ -203,7 +203,7 @@ impl Unknown {
     }
 
     /// Gives it a value in the keys of the drill that it is from.
-    pub(crate) fn set(&self, keys: &mut toml::Table, value: &str) {
+    pub fn set(&self, keys: &mut toml::Table, value: &str) {
         for path in &self.paths {
             let mut place = keys.get_mut(&path[0]);
             for key in &path[1..] {

@@ -22,7 +22,7 @@ const MOST_OPEN_SLOTS: usize = 1000;
 
 /// What can be wrong with a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Condition {
+pub enum Condition {
     /// A replica that does not take over, although its master has failed.
     Stuck,
     /// A replica that cannot connect to its master.
@@ -39,7 +39,7 @@ pub(crate) enum Condition {
 }
 
 impl Condition {
-    pub(crate) const WORDS: [(&'static str, Self); 7] = [
+    pub const WORDS: [(&'static str, Self); 7] = [
         ("down", Self::Down),
         ("gone", Self::Gone),
         ("replaced", Self::Replaced),
@@ -49,42 +49,42 @@ impl Condition {
         ("stuck", Self::Stuck),
     ];
 
-    pub(crate) fn word(self) -> &'static str {
+    pub fn word(self) -> &'static str {
         Self::WORDS
             .iter()
             .find(|it| it.1 == self)
             .map_or("", |it| it.0)
     }
 
-    pub(crate) const fn runs(self) -> bool {
+    pub const fn runs(self) -> bool {
         matches!(self, Self::Stuck) || self.lacks_link()
     }
 
     /// Whether it is a replica that cannot connect to its master.
-    pub(crate) const fn lacks_link(self) -> bool {
+    pub const fn lacks_link(self) -> bool {
         matches!(self, Self::OutOfSync) || self.lacks_data()
     }
 
-    pub(crate) const fn lacks_data(self) -> bool {
+    pub const fn lacks_data(self) -> bool {
         matches!(self, Self::Empty | Self::NoMasterauth)
     }
 }
 
 /// What a drill says about a node besides its place in the cluster.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct Trouble {
-    pub(crate) condition: Option<Condition>,
-    pub(crate) importing: Vec<SlotRange>,
+pub struct Trouble {
+    pub condition: Option<Condition>,
+    pub importing: Vec<SlotRange>,
     /// It is a replica that has no contact with any other node on the cluster bus.
-    pub(crate) is_cut_off: bool,
+    pub is_cut_off: bool,
     /// Its address in the drill is invented, so commands for people must not have it.
-    pub(crate) lacks_address: bool,
+    pub lacks_address: bool,
     /// It is a former master that is down, and its master in the drill is only assumed.
-    pub(crate) lacks_shard: bool,
+    pub lacks_shard: bool,
     /// The other masters would not vote for a replica of this dead master.
-    pub(crate) lacks_votes: bool,
+    pub lacks_votes: bool,
     /// The slots of this dead master that have no owner in the table of some real node.
-    pub(crate) unowned: Vec<SlotRange>,
+    pub unowned: Vec<SlotRange>,
 }
 
 /// The steps that cause the troubles.

@@ -17,20 +17,20 @@ use crate::drill::stand_ins::{FIRST, SECOND};
 use crate::drill::tree::Table;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct NextStart {
+pub struct NextStart {
     /// Where the directives are written, such as the name of a file.
-    pub(crate) source: Option<String>,
-    pub(crate) differences: Vec<Difference>,
+    pub source: Option<String>,
+    pub differences: Vec<Difference>,
     line: usize,
 }
 
 /// A directive that a restart changes on some nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Difference {
-    pub(crate) directive: &'static str,
-    pub(crate) running: String,
-    pub(crate) next: String,
-    pub(crate) nodes: Vec<usize>,
+pub struct Difference {
+    pub directive: &'static str,
+    pub running: String,
+    pub next: String,
+    pub nodes: Vec<usize>,
 }
 
 /// Reads the table, and gives the restarts of the scenario its `files` and `address`.

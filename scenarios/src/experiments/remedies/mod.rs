@@ -28,7 +28,7 @@ use self::neighbours::{Finding, Neighbours};
 use self::runner::{NoAnswer, Runner};
 use self::variant::{Runs, Variant, setup};
 use super::tuning;
-use crate::advice::rehearsal::prices::{Price, Prices};
+use crate::advice::failures::prices::{Price, Prices};
 use crate::builder::Drill;
 use crate::run::RunDrillError;
 
@@ -58,7 +58,7 @@ impl Drill {
             let why = "what_helps() compares runs of the same seed, and in real time a seed does not repeat";
             return Err(RunError::Threads(why.to_owned()).into());
         }
-        let outcome = self.clone().without_repairs().simulate(&|_| ())?;
+        let outcome = self.simulate(&|_| ())?;
         // `cargo test` would keep an `eprintln!` until the test is over.
         let progress = |stage: &str| drop(writeln!(std::io::stderr(), "what_helps(): {stage}"));
         match self.what_helps_with(&outcome.summary.runs, &AtomicBool::new(false), &progress) {

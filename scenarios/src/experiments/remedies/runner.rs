@@ -11,7 +11,6 @@ use crate::builder::Drill;
 
 /// Why it is not known what helps.
 #[derive(Debug, thiserror::Error)]
-#[doc(hidden)]
 pub enum NoAnswer {
     #[error("interrupted before it was known what helps")]
     Interrupted,

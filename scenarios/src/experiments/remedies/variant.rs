@@ -7,7 +7,7 @@ use super::hits::Hits;
 use super::proposals::Proposal;
 use super::runner::NoAnswer;
 use crate::advice::change::durations::seconds;
-use crate::advice::rehearsal::prices::Setup;
+use crate::advice::failures::prices::Setup;
 use crate::builder::Drill;
 
 /// In the order of their seeds.

@@ -15,6 +15,7 @@ use super::runner::SweepError;
 /// Halving a step of redrill's grids three times leaves less than a tenth. More are for sweeps with a second axis.
 const MAX_ADDED: usize = 6;
 
+#[doc(hidden)]
 impl Sweep {
     /// Continues after this sweep gave `result`. If its node-timeouts are those of the library or the default for records, and
     /// [the answer may lie between two](SweepResult::between), it runs further ones there, in rounds if the sweep is

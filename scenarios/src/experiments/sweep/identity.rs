@@ -61,8 +61,8 @@ pub(super) fn of_recordings(weather: &Weather, fixed: &[String]) -> String {
     text
 }
 
+#[doc(hidden)]
 impl Sweep {
-    #[doc(hidden)]
     #[must_use]
     pub const fn has_programs(&self) -> bool {
         !self.programs.is_empty()

@@ -31,7 +31,6 @@ mod search;
 mod variant;
 mod weather_runs;
 
-pub use crate::drill::grid::seeds;
 pub use journal::{Finished, Journal, JournalError};
 pub use plan::{Options, Sweep};
 pub use runner::SweepError;

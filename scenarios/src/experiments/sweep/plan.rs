@@ -138,18 +138,6 @@ impl Sweep {
         Self::from_file_on(path, options, RealServers::default())
     }
 
-    /// As [`Sweep::from_file`], for real servers.
-    ///
-    /// # Errors
-    /// As [`Sweep::from_file`]; also if real servers cannot run a configuration.
-    pub fn from_file_on(
-        path: impl AsRef<Path>,
-        options: &Options,
-        servers: RealServers,
-    ) -> Result<Self, InvalidDrill> {
-        Self::read(DrillFile::find(path.as_ref())?, options, servers)
-    }
-
     /// Parses a drill and plans the sweep.
     ///
     /// # Errors
@@ -217,61 +205,6 @@ impl Sweep {
             text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
             file,
         })
-    }
-
-    #[must_use]
-    pub fn name(&self) -> &str {
-        &self.base.name
-    }
-
-    /// Whether the value at this path is varied.
-    #[must_use]
-    pub fn varies(&self, path: &str) -> bool {
-        self.axes.iter().any(|axis| axis.path == path)
-    }
-
-    /// Warnings about settings that are valid but probably not intended.
-    #[must_use]
-    pub fn warnings(&self) -> &[Diagnostic] {
-        &self.warnings
-    }
-
-    #[must_use]
-    pub fn configuration_count(&self) -> usize {
-        self.configurations.len()
-    }
-
-    #[must_use]
-    pub fn seeds(&self) -> Range<u64> {
-        self.seeds.clone()
-    }
-
-    /// The number of seeds that this machine runs.
-    #[must_use]
-    pub fn seed_count(&self) -> u64 {
-        self.shard.seed_count(&self.seeds)
-    }
-
-    /// Number of threads.
-    #[must_use]
-    pub fn jobs(&self) -> usize {
-        self.jobs
-    }
-
-    #[must_use]
-    pub fn run_count(&self) -> u64 {
-        self.seed_count() * self.configurations.len() as u64
-    }
-
-    /// The number of runs of this sweep that are in `finished`.
-    #[must_use]
-    pub fn count_of(&self, finished: &Finished) -> u64 {
-        let is_mine = |(configuration, seed): &(usize, u64)| {
-            self.has(finished, Wanted::whole(*configuration, *seed))
-                && self.seeds.contains(seed)
-                && self.shard.has(*seed)
-        };
-        finished.keys().filter(|key| is_mine(key)).count() as u64
     }
 
     /// The values of a configuration, separated by commas.
@@ -443,4 +376,66 @@ pub(super) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
             .collect();
     }
     all
+}
+
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl Sweep {
+    /// As [`Sweep::from_file`], for real servers.
+    ///
+    /// # Errors
+    /// As [`Sweep::from_file`]; also if real servers cannot run a configuration.
+    pub fn from_file_on(
+        path: impl AsRef<Path>,
+        options: &Options,
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        Self::read(DrillFile::find(path.as_ref())?, options, servers)
+    }
+
+    pub fn name(&self) -> &str {
+        &self.base.name
+    }
+
+    /// Whether the value at this path is varied.
+    pub fn varies(&self, path: &str) -> bool {
+        self.axes.iter().any(|axis| axis.path == path)
+    }
+
+    /// Warnings about settings that are valid but probably not intended.
+    pub fn warnings(&self) -> &[Diagnostic] {
+        &self.warnings
+    }
+
+    pub fn configuration_count(&self) -> usize {
+        self.configurations.len()
+    }
+
+    pub fn seeds(&self) -> Range<u64> {
+        self.seeds.clone()
+    }
+
+    /// The number of seeds that this machine runs.
+    pub fn seed_count(&self) -> u64 {
+        self.shard.seed_count(&self.seeds)
+    }
+
+    /// Number of threads.
+    pub fn jobs(&self) -> usize {
+        self.jobs
+    }
+
+    pub fn run_count(&self) -> u64 {
+        self.seed_count() * self.configurations.len() as u64
+    }
+
+    /// The number of runs of this sweep that are in `finished`.
+    pub fn count_of(&self, finished: &Finished) -> u64 {
+        let is_mine = |(configuration, seed): &(usize, u64)| {
+            self.has(finished, Wanted::whole(*configuration, *seed))
+                && self.seeds.contains(seed)
+                && self.shard.has(*seed)
+        };
+        finished.keys().filter(|key| is_mine(key)).count() as u64
+    }
 }

@@ -57,6 +57,7 @@ impl Budget {
     }
 }
 
+#[doc(hidden)]
 impl Sweep {
     /// The same sweep for [`Self::run_in_rounds`]; `None` if it has no objectives, if its options name seeds or a part, or if
     /// it has few seeds anyway.

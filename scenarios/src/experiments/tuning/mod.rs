@@ -160,7 +160,6 @@ impl Tuner {
     }
 
     /// For its sentences. JSON keeps the names of the drill.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_real_names(&self, tuning: &Tuning) -> Tuning {
         let names = &self.drills.layout.real_names;

@@ -45,7 +45,6 @@ pub struct ProgramFailure {
 
 impl ProgramHunt {
     /// One for each program that has failed in this run of the case, in the order in which they failed.
-    #[doc(hidden)]
     #[must_use]
     pub fn failures(&self, case: &Case, run: &RunSummary) -> Vec<ProgramFailure> {
         let mut programs: Vec<&ProgramResult> = programs_of(run).collect();

@@ -160,16 +160,6 @@ impl ProgramHunted {
             .insert(same.map_or(self.failures.len(), |index| index + 1), failure);
     }
 
-    /// Whether a hunt without a limit should go on. A pair whose drill could not be judged gets a second chance.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn lacks_pairs(&self) -> bool {
-        /// Keys without a common prefix can make each command a kind of its own.
-        const MOST_DRILLS: u64 = 1000;
-        let enough = MOST_DRILLS.min(2 * self.pairs.count() as u64);
-        self.failures.is_empty() && self.pairs.left_out() > 0 && self.hunted.runs < enough
-    }
-
     /// Whether no client has failed, and at least one drill could be judged. Accepted failures do not count.
     #[must_use]
     pub const fn passed(&self) -> bool {
@@ -201,36 +191,6 @@ impl ProgramHunted {
             );
         }
         self
-    }
-
-    /// `files` gives the lines that follow a failure. It also learns whether that is the first one with its alarm.
-    #[doc(hidden)]
-    pub fn page(&self, files: &mut dyn FnMut(&ProgramFailure, bool) -> String) -> String {
-        let mut page = String::new();
-        for same in self
-            .failures
-            .chunk_by(|one, other| one.shrunk.alarm.is_same(&other.shrunk.alarm))
-        {
-            page += &same[0].symptoms();
-            for (index, failure) in same.iter().enumerate() {
-                page += &failure.cause(index == 0);
-                page += &files(failure, index == 0);
-            }
-            page.push('\n');
-        }
-        if self.failures.is_empty() {
-            page += &self.verdict();
-        }
-        page.extend(
-            self.tolerated
-                .iter()
-                .map(|tolerated| line(&tolerated.to_string())),
-        );
-        page.extend(self.skipped().map(|sentence| line(&sentence)));
-        if self.hunted.runs > 0 || self.passed() {
-            page += &format!("{}{}", self.faults, self.pairs);
-        }
-        page
     }
 
     fn skipped(&self) -> impl Iterator<Item = String> {
@@ -305,4 +265,45 @@ pub(super) fn line(text: &str) -> String {
 /// The output of a program.
 pub(super) fn quoted(lines: &[String]) -> String {
     lines.iter().flat_map(|line| ["  | ", line, "\n"]).collect()
+}
+
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl ProgramHunted {
+    /// Whether a hunt without a limit should go on. A pair whose drill could not be judged gets a second chance.
+    pub fn lacks_pairs(&self) -> bool {
+        /// Keys without a common prefix can make each command a kind of its own.
+        const MOST_DRILLS: u64 = 1000;
+        let enough = MOST_DRILLS.min(2 * self.pairs.count() as u64);
+        self.failures.is_empty() && self.pairs.left_out() > 0 && self.hunted.runs < enough
+    }
+
+    /// `files` gives the lines that follow a failure. It also learns whether that is the first one with its alarm.
+    pub fn page(&self, files: &mut dyn FnMut(&ProgramFailure, bool) -> String) -> String {
+        let mut page = String::new();
+        for same in self
+            .failures
+            .chunk_by(|one, other| one.shrunk.alarm.is_same(&other.shrunk.alarm))
+        {
+            page += &same[0].symptoms();
+            for (index, failure) in same.iter().enumerate() {
+                page += &failure.cause(index == 0);
+                page += &files(failure, index == 0);
+            }
+            page.push('\n');
+        }
+        if self.failures.is_empty() {
+            page += &self.verdict();
+        }
+        page.extend(
+            self.tolerated
+                .iter()
+                .map(|tolerated| line(&tolerated.to_string())),
+        );
+        page.extend(self.skipped().map(|sentence| line(&sentence)));
+        if self.hunted.runs > 0 || self.passed() {
+            page += &format!("{}{}", self.faults, self.pairs);
+        }
+        page
+    }
 }

@@ -86,7 +86,6 @@ impl ProgramHunt {
             base.entry("duration").or_insert(DURATION.into());
         }
         base.insert("program".into(), placed_programs(scenario));
-        let drill = drill.without_repairs();
         Self { drill, base }
     }
 

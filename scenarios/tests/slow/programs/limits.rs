@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use redrill::reports::expectations::ExpectationOutcome::{Met, Missed, NotEnoughData};
-use redrill::reports::saved;
-use redrill::sim::trace_io;
 use redrill::{Cluster, Drill, Outcome};
+use redrill_reports::expectations::ExpectationOutcome::{Met, Missed, NotEnoughData};
+use redrill_reports::saved;
+use redrill_sim::trace_io;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::Instant;
 
@@ -289,7 +289,7 @@ fn the_saved_log_and_the_saved_summary_keep_the_subject() {
         (7, 4)
     );
     assert_eq!(
-        redrill::replay(&trace, "", &|_| ())
+        redrill::internal::replay(&trace, "", &|_| ())
             .summary
             .all_expectations(),
         summary.all_expectations()

@@ -16,8 +16,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use redrill::client::ClientStream;
-use redrill::reports::summary::RunSummary;
 use redrill::{Cluster, Drill};
+use redrill_reports::summary::RunSummary;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use redrill::reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
-use redrill::reports::summary::{Asker, Summary};
 use redrill::{Cluster, Drill};
+use redrill_reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
+use redrill_reports::summary::{Asker, Summary};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, timeout};
 

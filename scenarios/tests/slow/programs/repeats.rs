@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use redrill::reports::measures::programs::RepeatedWrites;
-use redrill::reports::summary::DrillOutcome;
 use redrill::{Cluster, Drill, Outcome};
+use redrill_reports::measures::programs::RepeatedWrites;
+use redrill_reports::summary::DrillOutcome;
 
 use super::{Link, drill, pause};
 

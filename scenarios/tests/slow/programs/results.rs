@@ -1,6 +1,6 @@
 //! The result of a run is about its program.
 
-use redrill::reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
+use redrill_reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
 
 use super::*;
 
@@ -314,7 +314,7 @@ fn with_change_of_commands(before: &'static [&str], after: &'static [&str]) -> D
 fn a_kind_of_command_that_stops_silently_is_a_failure_also_in_the_saved_log() {
     let replayed = Mutex::new(Pass);
     let outcome = with_change_of_commands(&["GET b", "INCR b"], &["GET b"]).simulate(&|run| {
-        *replayed.lock().unwrap() = redrill::replay(run.trace.unwrap(), "", &|_| ())
+        *replayed.lock().unwrap() = redrill::internal::replay(run.trace.unwrap(), "", &|_| ())
             .summary
             .outcome;
     });

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use redrill::reports::summary::DrillOutcome::Pass;
+use redrill_reports::summary::DrillOutcome::Pass;
 
 use super::*;
 

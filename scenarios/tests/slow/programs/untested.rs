@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use redrill::reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
 use redrill::{Cluster, Drill};
+use redrill_reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
 
 use super::{Link, pause};
 use crate::one_line;

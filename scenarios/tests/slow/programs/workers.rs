@@ -1,6 +1,6 @@
 //! A worker that a fault has ended is noticed, whatever else its program does.
 
-use redrill::reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
+use redrill_reports::summary::DrillOutcome::{ExpectationMissed, Inconclusive, Pass};
 
 use super::*;
 

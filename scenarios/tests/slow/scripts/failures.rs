@@ -129,7 +129,7 @@ fn the_report_of_a_missed_limit_is_that_of_the_worst_seed() {
     let drill = drill("expect.failover-time = 'max < 1s'").seeds(0..6);
     let drill = drill.script(super::a_master_is_cut_off_and_returns);
     let outcome = drill.run().unwrap();
-    let time_ms = |run: &&redrill::reports::summary::RunSummary| {
+    let time_ms = |run: &&redrill_reports::summary::RunSummary| {
         run.measures.as_ref().unwrap().failovers[0].won_ms as u64
     };
     let slowest = outcome.summary.runs.iter().max_by_key(time_ms).unwrap();

@@ -6,9 +6,9 @@ mod failures;
 use std::error::Error;
 use std::time::Duration;
 
-use redrill::reports::summary::DrillOutcome;
-use redrill::sim::WorldKind;
 use redrill::{Drill, NewDrill, NewStep, Outcome, Reply, SteeredCluster};
+use redrill_reports::summary::DrillOutcome;
+use redrill_sim::WorldKind;
 
 type Done = Result<(), Box<dyn Error>>;
 
@@ -318,7 +318,7 @@ fn a_drill_takes_ordinary_rust_values() {
 
 #[test]
 fn a_test_can_name_the_facts_of_the_event_log() {
-    use redrill::sim::trace::{Event, Fact, FailoverKind};
+    use redrill_sim::trace::{Event, Fact, FailoverKind};
     let drill = drill("").script(a_master_is_cut_off_and_returns);
     let outcome = drill.run_with(|run| {
         let won = run

@@ -11,8 +11,8 @@ use std::sync::Mutex;
 
 use rayon::prelude::*;
 use redrill::Drill;
-use redrill::reports::measures::Story;
-use redrill::reports::summary::{Asker, Summary};
+use redrill_reports::measures::Story;
+use redrill_reports::summary::{Asker, Summary};
 use serde::Deserialize;
 
 use self::templates::Templates;

@@ -1,5 +1,6 @@
 //! What to do about the cluster. `scenarios/tests/audit/each_remedy.rs` confirms each remedy for its kind of cause.
 
+use crate::results::words::rows::Reader;
 use redrill_sim::scenario::{CrashKind, Measure, Unit};
 use redrill_sim::trace::NodeNumber;
 
@@ -25,6 +26,9 @@ impl Assessment<'_> {
         all.retain(|remedy| {
             !asker.has_remedies || !matches!(remedy, Remedy::WhatHelps | Remedy::NormalFailover)
         });
+        if asker.reader == Reader::OfTest && run.summary.is_down() {
+            all.insert(0, Remedy::SearchRepair);
+        }
         let rows = all.into_iter().map(|remedy| {
             let command = if let Remedy::FasterFailover { within_us } = remedy {
                 Some(asker.tune("--resume-within", within_us))

@@ -15,6 +15,7 @@ mod notes;
 mod piles;
 mod progress;
 mod seats;
+#[cfg(feature = "command")]
 pub(super) mod still;
 
 use serde::Serialize;

@@ -2,10 +2,10 @@
 
 use redrill::Drill;
 use redrill::internal::Depth;
-use redrill::reports::advice::Advice;
-use redrill::reports::html::{Attempt, Debrief};
-use redrill::reports::summary::RunSummary;
-use redrill::sim::fault::Effect;
+use redrill_reports::advice::Advice;
+use redrill_reports::html::{Attempt, Debrief};
+use redrill_reports::summary::RunSummary;
+use redrill_sim::fault::Effect;
 
 use super::NO_GAME;
 use crate::lab::state::Lab;
@@ -73,7 +73,7 @@ fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
         .outages
         .iter()
         .any(|outage| outage.is_open);
-    let (advice, run) = match is_down.then(|| sick.repaired_at_end(seed)) {
+    let (advice, run) = match is_down.then(|| redrill_operate::repaired_at_end(&sick, seed)) {
         Some(Some((mut advice, run))) => {
             if has_dead_nodes {
                 advice.cautions.insert(

@@ -1,8 +1,8 @@
 //! The failures of game days. A number and a cluster decide everything, so a teammate gets the same one.
 
 use redrill::Drill;
-use redrill::sim::scenario::Cluster;
-use redrill::sim::succession::quorum;
+use redrill_sim::scenario::Cluster;
+use redrill_sim::succession::quorum;
 use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;

@@ -9,7 +9,7 @@ mod exercises;
 use std::sync::Arc;
 
 use redrill::Drill;
-use redrill::reports::html::Debrief;
+use redrill_reports::html::Debrief;
 use serde::Deserialize;
 
 use self::exercises::Exercise;

@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use redrill::reports::rehearsal::{Loss, Rehearsal};
+use redrill_reports::rehearsal::{Loss, Rehearsal};
 use redrill_testing::Dice;
 use toml::{Table, Value, toml};
 

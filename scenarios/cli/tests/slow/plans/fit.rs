@@ -50,7 +50,7 @@ fn files_come_before_a_move_unless_the_limits_allow_the_loss() {
         &["1. Set appendonly", "2. Make r1", "'has_own_files m1 r1'"],
         &["you lose a whole shard"],
     );
-    let limited = plan_of(&[("mine.toml", &cache)], "mine.toml --require outage<30s");
+    let limited = plan_of(&[("mine.toml", &cache)], "mine.toml --expect outage<30s");
     assert_plan(
         &limited,
         &["1. Make r1", "you lose a whole shard"],
@@ -184,7 +184,7 @@ fn an_open_slot_is_closed_although_replicas_of_valkey_show_it_too() {
     let cluster = SAME_HOST
         .replace("redis-7.0", "valkey-9.1")
         .replace("'0-5460'", "'0-5460', importing = '6000'");
-    let plan = plan_of(&[("mine.toml", &cluster)], "mine.toml --require loss<=2h");
+    let plan = plan_of(&[("mine.toml", &cluster)], "mine.toml --expect loss<=2h");
     assert_plan(&plan, &["1. Move the rest of slot 6000"], &[]);
 }
 

@@ -1,6 +1,6 @@
 //! `plan.sh` on real servers, with one thing that goes wrong.
 
-use redrill::reports::rehearsal::{PlacedNode, Rehearsal};
+use redrill_reports::rehearsal::{PlacedNode, Rehearsal};
 use redrill_testing::Dice;
 
 use super::operator::{Ended, Operator};

@@ -19,7 +19,7 @@ mod staged;
 
 use std::path::Path;
 
-use redrill::reports::rehearsal::{Rehearsal, Stop};
+use redrill_reports::rehearsal::{Rehearsal, Stop};
 use redrill_testing::Generated;
 
 use crate::support::installed::needs;
@@ -71,7 +71,7 @@ fn rehearse(folder: &Path, arguments: &[&str]) -> (Rehearsal, String) {
     let is_known = done.code == 102
         && !text.contains(", valkey-")
         && text.contains("replicates a node that is no master");
-    let is_missed = done.code == 100 && arguments.contains(&"--require");
+    let is_missed = done.code == 100 && arguments.contains(&"--expect");
     assert!(
         [0, 103].contains(&done.code) || is_known || is_missed,
         "{}{}",
@@ -113,7 +113,7 @@ fn operator(folder: &tempfile::TempDir) -> Operator {
 
 fn in_words(rehearsal: &Rehearsal) -> String {
     let plan = rehearsal.plan.as_ref().unwrap();
-    let serious = |all: &[redrill::reports::rehearsal::Rehearsed]| {
+    let serious = |all: &[redrill_reports::rehearsal::Rehearsed]| {
         all.iter()
             .filter(|it| it.result.effect.is_serious())
             .count()
@@ -170,7 +170,7 @@ fn a_plan_runs_from_its_files_and_loses_no_key() {
             );
             let plan = rehearsal.plan.as_ref().unwrap();
             let is_down =
-                |it: &redrill::reports::rehearsal::Rehearsed| it.result.effect.stop.stays_down();
+                |it: &redrill_reports::rehearsal::Rehearsed| it.result.effect.stop.stays_down();
             let left = if plan.changes.is_empty() {
                 &rehearsal.failures
             } else {
@@ -217,7 +217,7 @@ fn the_printed_plan_keeps_its_promises_on_real_servers() {
         |seed, cluster| {
             let server = server();
             let (rehearsal, out, folder) = if Mishap::needs_cache(seed) {
-                planned_with(&clusters::as_cache(cluster), &["--require", "outage<60s"])
+                planned_with(&clusters::as_cache(cluster), &["--expect", "outage<60s"])
             } else {
                 planned(cluster)
             };
@@ -443,7 +443,7 @@ fn a_master_that_dies_while_its_new_replica_copies_keeps_its_keys() {
 fn a_plan_in_which_a_master_returns_empty_is_never_done() {
     needs!(RedisServer, RedisCli);
     let cache = format!("{SAME_HOST}save = ''");
-    let (rehearsal, out, folder) = planned_with(&cache, &["--require", "outage<60s"]);
+    let (rehearsal, out, folder) = planned_with(&cache, &["--expect", "outage<60s"]);
     let first = mishaps::moves(&script(&folder)).remove(0);
     let restart = Mishap::EmptyMaster {
         node: first.from,

@@ -3,8 +3,8 @@
 use redrill::RealServers;
 use redrill::hunt::Hunt;
 
-use redrill::sim::scenario::commands::has_spare_keys;
 use redrill_node::Engine;
+use redrill_sim::scenario::commands::has_spare_keys;
 
 use super::Drill;
 use crate::support::installed::needs;

@@ -2,7 +2,7 @@
 
 use redrill::RealServers;
 use redrill::hunt::{AlarmKind, Case, Hunt};
-use redrill::sim::checkers::Invariant;
+use redrill_sim::checkers::Invariant;
 
 use super::{Drill, command};
 use crate::support::installed::needs;

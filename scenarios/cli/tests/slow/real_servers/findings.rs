@@ -6,9 +6,9 @@ use std::sync::atomic::AtomicBool;
 
 use redrill::RealServers;
 use redrill::hunt::{AlarmKind, Case, Hunt, Known};
-use redrill::sim::find_server;
-use redrill::sim::scenario::servers::Server;
-use redrill_tools::findings::{FINDINGS, Finding};
+use redrill_operate::findings::{FINDINGS, Finding};
+use redrill_sim::find_server;
+use redrill_sim::scenario::servers::Server;
 
 use super::{lacks, other_server};
 use crate::support::installed::needs;
@@ -135,14 +135,14 @@ fn each_finding_shows_on_a_server_for_which_the_table_lists_it() {
     for &finding in FINDINGS.iter().step_by(nth) {
         let name = finding.drill.name;
         let mut have_it = servers.iter().filter(|it| listed(finding, it) > 0.3);
-        let Some(drill) =
-            have_it.find_map(|server| redrill_tools::findings::drill_on(finding, server, &servers))
+        let Some(drill) = have_it
+            .find_map(|server| redrill_operate::findings::drill_on(finding, server, &servers))
         else {
             lacks(&format!("no server that is installed has {name}"));
             continue;
         };
         let shows = |seed: u64| {
-            let share = redrill_tools::findings::share(
+            let share = redrill_operate::findings::share(
                 finding,
                 drill.clone(),
                 seed..seed + 1,

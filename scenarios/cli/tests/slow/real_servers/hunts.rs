@@ -3,8 +3,8 @@
 use std::process::{Command, Stdio};
 
 use redrill::hunt::{AlarmKind, Case, Hunt, Known};
-use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
+use redrill_sim::checkers::Invariant;
 
 use super::Drill;
 use crate::support::installed::needs;
@@ -26,7 +26,7 @@ fn patched() -> Drill {
         "[cluster]\nmasters = 1\nreplicas-per-master = 0\n[[step]]\nbefore = true\nrestart = \"m1\"\n",
     );
     drill.compile("patch.so", "-shared", PATCH);
-    let server = redrill::sim::find_server("redis-server".as_ref()).unwrap();
+    let server = redrill_sim::find_server("redis-server".as_ref()).unwrap();
     std::fs::copy(server.path, drill.0.path().join("patched")).unwrap();
     drill
 }

@@ -1,8 +1,8 @@
 //! Known bugs that are recognized from the run of a real server.
 
 use redrill::hunt::{AlarmKind, Case, Hunt, Known};
-use redrill::sim::checkers::Invariant;
 use redrill::{LibraryDrill, RealServers};
+use redrill_sim::checkers::Invariant;
 
 /// The cause of the alarm that a drill raises with one of its first seeds. The built-in nodes get no drill, so they cannot find it.
 /// The run must not have the evidence of another known bug.

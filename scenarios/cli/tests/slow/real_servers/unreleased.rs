@@ -2,7 +2,7 @@
 
 use redrill::RealServers;
 use redrill::hunt::Hunt;
-use redrill::sim::find_server;
+use redrill_sim::find_server;
 
 use super::{Drill, other_server};
 use crate::support::installed::needs;

@@ -51,7 +51,7 @@ fn an_interrupted_verification_does_not_agree() {
     needs!(RedisServer);
     let servers = redrill::RealServers::default().server("redis-server");
     let drill = redrill::Drill::from_file_on("kill-master", &[], servers.unwrap()).unwrap();
-    let stopped = redrill_tools::verify::Comparison::of(&drill, 0..8, 1, &true.into());
+    let stopped = redrill_operate::verify::Comparison::of(&drill, 0..8, 1, &true.into());
     let mut comparison = stopped.unwrap();
     (comparison.real_runs, comparison.built_in_runs) = (8, 8);
     assert!(comparison.interrupted && !comparison.is_conclusive());

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use redrill::import::{Login, NodeAnswers, RealCluster, RunningNodes};
-use redrill::internal::{Examined, Material, Scripts};
-use redrill::reports::diagnostics::{Diagnostic, codes};
+use redrill_operate::import::{Login, NodeAnswers, RealCluster, RunningNodes};
+use redrill_operate::{Examined, Material, Scripts};
+use redrill_reports::diagnostics::{Diagnostic, codes};
 
 use crate::support::redrill;
 

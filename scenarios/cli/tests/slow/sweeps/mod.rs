@@ -10,10 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use crate::support::redrill;
 use redrill::Drill;
-use redrill::reports::sweep::Sweep as SweepResult;
-use redrill::sim::trace::{Event, FaultEvent, FaultKind, Operation, Phase, Trace};
-use redrill::sim::{Run, WorldKind, run};
-use redrill::sweep::{Finished, Journal, JournalError, Options, Sweep, SweepError};
+use redrill::internal::{Journal, JournalError};
+use redrill::sweep::{Finished, Options, Sweep, SweepError};
+use redrill_reports::sweep::Sweep as SweepResult;
+use redrill_sim::trace::{Event, FaultEvent, FaultKind, Operation, Phase, Trace};
+use redrill_sim::{Run, WorldKind, run};
 
 /// A kill and a stall at random times, on a lossy network, with short random pauses of hosts.
 const DRILL: &str = r#"
@@ -378,7 +379,7 @@ fn a_finished_sweep_is_not_run_again() {
         "12",
         "--out",
         "out",
-        "--slo",
+        "--expect",
         "write-gap p50 < 5s, false-failovers < 2000/day",
         "--details",
     ];
@@ -455,7 +456,7 @@ fn the_exit_code_of_a_sweep_depends_on_its_objectives() {
             "6",
             "--out",
             "out",
-            "--slo",
+            "--expect",
             slo,
             "--format",
             "ndjson",
@@ -645,7 +646,7 @@ fn values_are_added_between_those_of_the_library_but_not_between_those_of_the_us
     let sweep = |out: &str, more: &[&str]| {
         let slo = "detection-time max < 2100ms, bus-bandwidth max < 27000";
         let arguments = [
-            "sweep", "tune-lan", "--seeds", "1", "--slo", slo, "--out", out,
+            "sweep", "tune-lan", "--seeds", "1", "--expect", slo, "--out", out,
         ];
         let done = redrill(folder.path(), &[&arguments, more].concat());
         let runs = std::fs::read_to_string(folder.path().join(out).join("runs.ndjson"));

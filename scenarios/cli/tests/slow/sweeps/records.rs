@@ -4,9 +4,9 @@ use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
-use redrill::reports::html::sweep_report;
-use redrill::reports::sweep::{Sweep as SweepResult, table};
 use redrill::sweep::{Finished, Options, Sweep};
+use redrill_reports::html::sweep_report;
+use redrill_reports::sweep::{Sweep as SweepResult, table};
 use serde_json::json;
 
 use crate::support::{one_line, redrill};

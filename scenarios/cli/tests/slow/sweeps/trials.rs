@@ -123,7 +123,7 @@ fn a_finished_search_makes_no_run_again_and_its_folder_refuses_other_limits() {
     let journal = folder.read("out/runs.ndjson");
     assert_eq!(folder.run(&command, 0).out, first);
     assert_eq!(folder.read("out/runs.ndjson"), journal);
-    let other = folder.run(&format!("{command} --slo=mistakes\tmax<=0"), 2);
+    let other = folder.run(&format!("{command} --expect=mistakes\tmax<=0"), 2);
     assert!(other.err.contains("Choose another --out"), "{}", other.err);
 }
 

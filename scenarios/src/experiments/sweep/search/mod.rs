@@ -115,19 +115,6 @@ impl Search {
         Self::from_file_on(path, find, options, RealServers::default())
     }
 
-    /// As [`Search::from_file`], for real servers and programs.
-    ///
-    /// # Errors
-    /// As [`Search::from_file`]; also if real servers cannot run the drill.
-    pub fn from_file_on(
-        path: impl AsRef<Path>,
-        find: &str,
-        options: &Options,
-        servers: RealServers,
-    ) -> Result<Self, InvalidDrill> {
-        Self::read(DrillFile::find(path.as_ref())?, find, options, servers)
-    }
-
     /// As [`Search::from_file`], with the text of a drill.
     ///
     /// # Errors
@@ -203,41 +190,6 @@ impl Search {
         Ok(Vec::from_iter(engines).join(", "))
     }
 
-    #[must_use]
-    pub fn name(&self) -> &str {
-        &self.subject.drill
-    }
-
-    /// Warnings about settings that are valid but probably not intended.
-    #[must_use]
-    pub fn warnings(&self) -> &[Diagnostic] {
-        &self.warnings
-    }
-
-    /// Identifies the drill and the options. The range and the seeds are not part of it, so others can use the finished runs.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn digest(&self) -> String {
-        let Self {
-            fixed,
-            lines,
-            limits,
-            world,
-            ..
-        } = self;
-        let mut parts = vec![
-            self.text.replace("\r\n", "\n"),
-            identity::of_recordings(&self.base.weather, fixed),
-            serde_json::to_string(&self.base.builds()).unwrap_or_default(),
-            format!(
-                "{} {world} {fixed:?} {lines:?} {limits:?}",
-                self.subject.path
-            ),
-        ];
-        parts.extend(self.servers.client_hashes());
-        trials::digest(&parts)
-    }
-
     /// Makes all runs. The result does not depend on the number of threads.
     ///
     /// # Errors
@@ -251,20 +203,6 @@ impl Search {
         let stopped =
             || SweepError::Threads(RunError::Threads("the search was stopped".to_owned()));
         self.run_watched(watch)?.ok_or_else(stopped)
-    }
-
-    /// `None` if it was stopped.
-    ///
-    /// # Errors
-    /// As [`Self::run`]; also if the runs cannot be saved.
-    #[doc(hidden)]
-    pub fn run_watched(&self, watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
-        let run = |key: &Key| self.trial(key);
-        let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
-        let lines = (0..self.lines.len()).map(|line| self.search(line, &mut bench));
-        let lines = trials::unless_stopped(lines.collect())?;
-        Ok(lines
-            .map(|lines| Breaks::new(SearchData::new(self.subject.clone(), bench.finish(lines)))))
     }
 
     fn search(&self, line: usize, bench: &mut Bench<'_>) -> Result<Line, Halt> {
@@ -377,4 +315,65 @@ fn seeds(
         shard: options.shard,
         jobs: memory::threads(scenario, options.jobs).map_err(too_large)?,
     })
+}
+
+/// For the command. Any release may change these.
+#[doc(hidden)]
+impl Search {
+    /// As [`Search::from_file`], for real servers and programs.
+    ///
+    /// # Errors
+    /// As [`Search::from_file`]; also if real servers cannot run the drill.
+    pub fn from_file_on(
+        path: impl AsRef<Path>,
+        find: &str,
+        options: &Options,
+        servers: RealServers,
+    ) -> Result<Self, InvalidDrill> {
+        Self::read(DrillFile::find(path.as_ref())?, find, options, servers)
+    }
+
+    pub fn name(&self) -> &str {
+        &self.subject.drill
+    }
+
+    /// Warnings about settings that are valid but probably not intended.
+    pub fn warnings(&self) -> &[Diagnostic] {
+        &self.warnings
+    }
+
+    /// Identifies the drill and the options. The range and the seeds are not part of it, so others can use the finished runs.
+    pub fn digest(&self) -> String {
+        let Self {
+            fixed,
+            lines,
+            limits,
+            world,
+            ..
+        } = self;
+        let mut parts = vec![
+            self.text.replace("\r\n", "\n"),
+            identity::of_recordings(&self.base.weather, fixed),
+            serde_json::to_string(&self.base.builds()).unwrap_or_default(),
+            format!(
+                "{} {world} {fixed:?} {lines:?} {limits:?}",
+                self.subject.path
+            ),
+        ];
+        parts.extend(self.servers.client_hashes());
+        trials::digest(&parts)
+    }
+
+    /// `None` if it was stopped.
+    ///
+    /// # Errors
+    /// As [`Self::run`]; also if the runs cannot be saved.
+    pub fn run_watched(&self, watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
+        let run = |key: &Key| self.trial(key);
+        let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
+        let lines = (0..self.lines.len()).map(|line| self.search(line, &mut bench));
+        let lines = trials::unless_stopped(lines.collect())?;
+        Ok(lines
+            .map(|lines| Breaks::new(SearchData::new(self.subject.clone(), bench.finish(lines)))))
+    }
 }
