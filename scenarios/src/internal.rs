@@ -9,7 +9,8 @@ pub use crate::drill::objectives::limits_as_overrides;
 pub use crate::drill::stand_ins::replace_passwords;
 pub use crate::drill::starter::STARTER_DRILL;
 pub use crate::drill::text_file::{
-    check_size, check_text, decode_text, decode_text_lossy, decoded, file_name, read_file, read_stream, read_text_file,
+    check_size, check_text, decode_text, decode_text_lossy, decoded, file_name, read_file,
+    read_stream, read_text_file,
 };
 pub use crate::drill::{
     Diagnostic, ParsedDrill, TextStyle, duration, even_slots, keys, load, named_files, on_cluster,
@@ -27,7 +28,8 @@ pub use crate::experiments::{
 pub use crate::real_time::clock::{Clock, Rehearsal};
 pub use crate::real_time::gateway;
 pub use crate::real_time::ports::free_ports;
-pub use crate::run::judge::{judge, replay};
+pub use crate::run::judge::replay;
+pub use crate::run::runner::Runner;
 #[cfg(any(feature = "experiments", feature = "hunt"))]
 pub use crate::run::shard::{BadAssignment, BadShard, Shard};
 pub use crate::run::{cores, memory};

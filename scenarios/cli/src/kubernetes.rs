@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use redrill::InvalidDrill;
-use redrill_operate::import::Kubernetes;
 use redrill::internal::{decode_text_lossy, read_file, read_stream};
+use redrill_operate::import::Kubernetes;
 
 use crate::output;
 

@@ -87,8 +87,7 @@ impl Drill {
                 drill.keep_if_worse(&worst, seen);
             }
         };
-        let is_stopped = || has_panicked.load(Ordering::Relaxed);
-        let mut outcome = drill.run_all(&is_stopped, &look)?;
+        let mut outcome = drill.run_all(&has_panicked, &look)?;
         if let Some((panic, kept)) = taken(panicked) {
             drill.panic_again(&panic, &kept);
         }
@@ -168,7 +167,8 @@ impl Drill {
         let keep: Each<'_> = &|seen| {
             *kept.lock().unwrap_or_else(PoisonError::into_inner) = Some(Kept::of(seen));
         };
-        self.run_seeds(&[seed], true, &|| false, keep).ok()?;
+        self.run_seeds(&[seed], true, &AtomicBool::new(false), keep)
+            .ok()?;
         taken(kept)
     }
 

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::WorldKind;
@@ -155,7 +155,7 @@ impl Drill {
         stop: &AtomicBool,
         each: &(dyn Fn(&FinishedRun<'_>) + Sync),
     ) -> Result<Outcome, RunDrillError> {
-        self.run_all(&|| stop.load(Ordering::Relaxed), &|seen| each(seen.run))
+        self.run_all(stop, &|seen| each(seen.run))
     }
 
     /// [`Drill::simulate_until`] for all seeds.
@@ -177,7 +177,7 @@ impl Drill {
         seeds: &[u64],
         each: impl Fn(&FinishedRun<'_>) + Sync,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
-        self.run_seeds(seeds, true, &|| false, &|seen| each(seen.run))
+        self.run_seeds(seeds, true, &AtomicBool::new(false), &|seen| each(seen.run))
     }
 
     /// The command that runs all seeds.

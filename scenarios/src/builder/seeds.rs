@@ -4,13 +4,14 @@
 
 use redrill_sim::trace::Event;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
 use redrill_sim::run::add_own_ends;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::{RunError, WorldKind, in_parallel};
+use redrill_sim::{RunError, WorldKind};
 use toml::{Table, Value};
 
 use super::Drill;
@@ -24,6 +25,7 @@ use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
 use crate::run::outcome::Outcome;
 use crate::run::program::values;
+use crate::run::runner::Runner;
 use crate::steer::script::{ScriptEnd, ScriptedDrill, ScriptedRun};
 
 /// How much simulated time passes between two chances to cancel a run.
@@ -37,7 +39,6 @@ pub(super) struct Seen<'a> {
 }
 
 pub(super) type Each<'a> = &'a (dyn Fn(&Seen<'_>) + Sync);
-type IsStopped<'a> = &'a (dyn Fn() -> bool + Sync);
 
 /// How much a run explains. Each level takes more runs than the one before.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -64,12 +65,12 @@ struct Batch<'a> {
 impl Drill {
     pub(super) fn run_all(
         &self,
-        is_stopped: IsStopped<'_>,
+        stop: &AtomicBool,
         each: Each<'_>,
     ) -> Result<Outcome, RunDrillError> {
         let seeds = self.seeds_and_jobs()?.0;
         let count = seeds.len();
-        let mut runs = self.run_seeds(&seeds, count == 1, is_stopped, each)?;
+        let mut runs = self.run_seeds(&seeds, count == 1, stop, each)?;
         // A repair takes several runs, so only the worst of many seeds gets one. With a script, its drill is gone by now.
         let problems = |run: &RunSummary| {
             let aftermath = run.measures.as_ref()?.aftermath.as_ref()?;
@@ -80,7 +81,7 @@ impl Drill {
             ))
         };
         if count > 1
-            && !is_stopped()
+            && !stop.load(Ordering::Relaxed)
             && self.script.is_none()
             && let Some(worst) = runs.iter_mut().rev().max_by_key(|run| problems(run))
         {
@@ -103,15 +104,12 @@ impl Drill {
         &self,
         seeds: &[u64],
         tries_repairs: bool,
-        is_stopped: IsStopped<'_>,
+        stop: &AtomicBool,
         each: Each<'_>,
     ) -> Result<Vec<RunSummary>, RunDrillError> {
         let batch = Batch::new(self, seeds.len() == 1, tries_repairs, each)?;
-        let judged = in_parallel(seeds.len(), self.threads()?, |index| {
-            (!is_stopped()).then(|| batch.run(seeds[index]))
-        })?;
-        let finished = judged.into_iter().flatten();
-        Ok(finished.collect::<Result<_, RunError>>()?)
+        let runner = Runner::until(self.threads()?, stop);
+        Ok(runner.finished("", seeds, |&seed| batch.run(seed))?)
     }
 
     /// Runs one seed, without the further runs that would explain it.

@@ -1,5 +1,6 @@
 //! What an upgrade to another server version changes, and whether a cluster survives the way there and back.
 
+use crate::run::runner::Runner;
 use std::collections::BTreeSet;
 
 use redrill_node::{Bug, Engine, Fact, Quirk};
@@ -123,16 +124,15 @@ pub fn roll_out(
 ) -> Result<Rollout, RunError> {
     let scenario = scenario(drill, from, to, order);
     let seeds: Vec<u64> = seeds.collect();
-    let runs = in_parallel(seeds.len(), jobs, |index| {
-        let run = run(&scenario, seeds[index], WorldKind::Event)?;
+    let runs = Runner::new(jobs).finished("", &seeds, |&seed| {
+        let run = run(&scenario, seed, WorldKind::Event)?;
         let findings = check(&run.trace);
-        Ok(RolloutRun {
+        Ok::<_, RunError>(RolloutRun {
             measures: Measures::of(&run.trace, &findings),
             refused: refusals(&run.trace),
             why_lost: main_loss(&run.trace, &findings.ledger),
         })
     })?;
-    let runs: Vec<RolloutRun> = runs.into_iter().collect::<Result<_, RunError>>()?;
     let worst = runs.iter().max_by_key(|run| run.measures.lost_acked_writes);
     let refused = runs.iter().map(|run| &run.refused);
     let refused = refused.max_by_key(|[files, snapshots]| files.len() + snapshots.len());

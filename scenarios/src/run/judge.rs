@@ -16,7 +16,7 @@ type Each<'a> = &'a (dyn Fn(&FinishedRun<'_>) + Sync);
 
 /// Checks and measures a run, and passes the result to `each`. Returns an error if no seed of this
 /// scenario can be run. `explain` can add what other runs show.
-pub fn judge(
+pub(crate) fn judge(
     scenario: &Scenario,
     seed: u64,
     explain: &dyn Fn(&mut RunSummary),

@@ -9,6 +9,7 @@ pub(crate) mod judge;
 pub mod memory;
 pub(crate) mod outcome;
 pub(crate) mod program;
+pub(crate) mod runner;
 pub(crate) mod servers;
 #[cfg(any(feature = "experiments", feature = "hunt"))]
 pub(crate) mod shard;

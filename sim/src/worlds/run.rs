@@ -1,4 +1,4 @@
-//! Runs a scenario, once or with many seeds.
+//! Runs a scenario with one seed.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -284,25 +284,6 @@ fn check_code(scenario: &Scenario, programs: &[Program]) -> Result<(), RunError>
     let is_missing = all.clone().count() > processes + programs.len();
     let first = { all }.nth(processes).filter(|_| is_missing);
     first.map_or(Ok(()), |it| Err(RunError::NoCode(it.name.clone())))
-}
-
-/// Runs a scenario with several seeds on `jobs` threads. Each result is passed to `each` on the
-/// thread that ran it, so that only the return value of `each` has to stay in memory. The return
-/// values have the order of the seeds.
-///
-/// # Errors
-/// [`RunError::Threads`] if the threads cannot be started. The error of a run is passed to `each`.
-pub fn run_seeds<T: Send>(
-    scenario: &Scenario,
-    seeds: &[u64],
-    world: WorldKind,
-    jobs: usize,
-    each: impl Fn(u64, Result<Run, RunError>) -> T + Sync,
-) -> Result<Vec<T>, RunError> {
-    in_parallel(seeds.len(), jobs, |index| {
-        let seed = seeds[index];
-        each(seed, run(scenario, seed, world))
-    })
 }
 
 /// What a world returns at the end of a run.

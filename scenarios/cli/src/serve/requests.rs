@@ -6,9 +6,9 @@ use std::sync::mpsc;
 
 use axum::http::StatusCode;
 use redrill::internal::LiveStep;
+use redrill::internal::{LiveDrill, TextStyle};
 use redrill_sim::limits::STEPS;
 use redrill_sim::scenario::{StepAction, Trigger};
-use redrill::internal::{LiveDrill, TextStyle};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::{Mutex, oneshot, watch};

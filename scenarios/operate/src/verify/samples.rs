@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use redrill::internal::Runner;
 use redrill_reports::statistics::{Count, Interval, Sample};
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Evidence;
@@ -59,12 +60,10 @@ impl<'a> Samples<'a> {
         from: usize,
         to: usize,
     ) -> Result<Vec<(Observation, BTreeSet<Evidence>)>, RunError> {
-        let runs = in_parallel(to.saturating_sub(from), self.jobs, |index| {
-            if self.stop.load(Ordering::Relaxed) {
-                return None;
-            }
-            let seed = self.first_seed.wrapping_add((from + index) as u64);
-            Some(match redrill_sim::run(self.scenario, seed, world) {
+        let runs: Vec<usize> = (from..to).collect();
+        Runner::until(self.jobs, self.stop).finished("", &runs, |&index| {
+            let seed = self.first_seed.wrapping_add(index as u64);
+            match redrill_sim::run(self.scenario, seed, world) {
                 Ok(mut run) => {
                     let evidence = &mut run.trace.header.evidence;
                     evidence.retain(|kind| self.evidence.contains(kind));
@@ -74,9 +73,8 @@ impl<'a> Samples<'a> {
                     Ok((Observation::not_formed(), trace.header.evidence))
                 }
                 Err(error) => Err(error),
-            })
-        })?;
-        runs.into_iter().flatten().collect()
+            }
+        })
     }
 
     pub(super) fn quantities(&self) -> Vec<Quantity> {

@@ -1,11 +1,8 @@
 //! Runs failures, and sums up their seeds.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
-use redrill_sim::in_parallel;
 use redrill_sim::scenario::Scenario;
 
 use super::drills::drill;
@@ -13,14 +10,12 @@ use crate::advice::failures::{Failure, Fault, Subject, usual};
 use crate::advice::trial::{NOTICED_MS, Seen, Trial};
 use crate::drill::written::NewDrill;
 use crate::layout::Layout;
+use crate::run::runner::Runner;
 
 #[derive(Clone, Copy)]
 pub struct Bench<'a> {
     pub first_seed: u64,
-    pub jobs: usize,
-    pub stop: &'a AtomicBool,
-    /// Called after each run, with what it was for.
-    pub progress: &'a (dyn Fn(&str) + Sync),
+    pub runner: Runner<'a>,
     /// Whether to leave the real servers out. The search for a plan would take many minutes with them.
     pub is_built_in: bool,
 }
@@ -38,10 +33,6 @@ pub struct Tested {
 }
 
 impl Bench<'_> {
-    pub fn is_stopped(&self) -> bool {
-        self.stop.load(Ordering::Relaxed)
-    }
-
     /// Runs the first seeds of each scenario. All get one run first, so Ctrl-C leaves a result for each.
     pub fn trials(
         &self,
@@ -60,16 +51,23 @@ impl Bench<'_> {
         }));
         let jobs = scenarios
             .iter()
-            .try_fold(self.jobs, |jobs, it| crate::run::memory::threads(it, jobs))
+            .try_fold(self.runner.jobs, |jobs, it| {
+                crate::run::memory::threads(it, jobs)
+            })
             .map_err(|it| it.to_string())?;
-        let done = in_parallel(runs.len(), jobs, |index| {
-            let (scenario, seed) = runs[index];
-            let trial = (!self.is_stopped()).then(|| Trial::run(&scenarios[scenario], seed));
-            trial.inspect(|_| (self.progress)(title))
+        let runner = Runner {
+            jobs,
+            ..self.runner
+        };
+        let done = runner.run(title, &runs, |&(scenario, seed)| {
+            Trial::run(&scenarios[scenario], seed)
         });
         let mut all = vec![Vec::new(); work.len()];
-        for ((scenario, _), trial) in runs.into_iter().zip(done.map_err(|it| it.to_string())?) {
-            all[scenario].extend(trial.transpose().map_err(|it| it.to_string())?);
+        for ((scenario, _), trial) in runs
+            .into_iter()
+            .zip(done.map_err(|error| error.to_string())?)
+        {
+            all[scenario].extend(trial);
         }
         Ok(all)
     }

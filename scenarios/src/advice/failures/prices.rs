@@ -1,7 +1,5 @@
 //! What a change makes worse in the usual failures.
 
-use std::sync::atomic::AtomicBool;
-
 use redrill_reports::rehearsal::{Effect, Stop};
 use redrill_reports::remedies::Harm;
 use tiny_sort::stable::sort_by_key;
@@ -11,6 +9,7 @@ use super::drills::drill;
 use crate::advice::failures::{Failure, usual};
 use crate::advice::trial::Trial;
 use crate::layout::Layout;
+use crate::run::runner::Runner;
 
 const SEEDS: u64 = 3;
 
@@ -35,12 +34,10 @@ pub(crate) struct Prices<'a> {
 }
 
 impl<'a> Prices<'a> {
-    pub(crate) fn new(before: Setup, jobs: usize, stop: &'a AtomicBool) -> Result<Self, String> {
+    pub(crate) fn new(before: Setup, runner: Runner<'a>) -> Result<Self, String> {
         let bench = Bench {
             first_seed: 0,
-            jobs,
-            stop,
-            progress: &|_| (),
+            runner,
             is_built_in: true,
         };
         Ok(Self {

@@ -9,7 +9,7 @@ mod layouts;
 mod neighbours;
 mod other_lengths;
 mod proposals;
-mod runner;
+mod runs;
 mod variant;
 
 use std::io::Write;
@@ -25,12 +25,13 @@ use redrill_sim::RunError;
 use tiny_sort::stable::sort_by;
 
 use self::neighbours::{Finding, Neighbours};
-use self::runner::{NoAnswer, Runner};
+use self::runs::{NoAnswer, run_all};
 use self::variant::{Runs, Variant, setup};
 use super::tuning;
 use crate::advice::failures::prices::{Price, Prices};
 use crate::builder::Drill;
 use crate::run::RunDrillError;
+use crate::run::runner::Runner;
 
 const MOST_SHOWN: usize = 4;
 
@@ -92,7 +93,7 @@ impl Drill {
         let jobs = self.threads()?;
         let mut search = Search {
             drill: self,
-            runner: Runner { jobs, stop },
+            runner: Runner::until(jobs, stop),
             progress,
             before: Runs::default(),
             variants: Vec::new(),
@@ -115,7 +116,9 @@ impl Drill {
                 found.unconfirmed = search.titles();
             }
         }
-        search.runner.check_stop()?;
+        if search.runner.is_stopped() {
+            return Err(NoAnswer::Interrupted);
+        }
         Ok(found)
     }
 }
@@ -208,7 +211,7 @@ impl Search<'_> {
         };
         let work: Vec<_> = (0..all.len()).flat_map(missing).collect();
         let drills = work.iter().map(|(index, seed)| (all[*index].0, *seed));
-        let done = self.runner.run(&Vec::from_iter(drills))?;
+        let done = run_all(self.runner, &Vec::from_iter(drills))?;
         for ((index, _), (summary, hits)) in work.into_iter().zip(done) {
             all[index].1.summaries.push(summary);
             all[index].1.hits.push(hits);
@@ -282,8 +285,7 @@ impl Search<'_> {
             }
         }
         if !advised.is_empty() {
-            let Runner { jobs, stop } = self.runner;
-            let prices = Prices::new(setup(self.drill)?, jobs, stop).map_err(NoAnswer::Costs)?;
+            let prices = Prices::new(setup(self.drill)?, self.runner).map_err(NoAnswer::Costs)?;
             for (variant, finding) in advised {
                 found
                     .remedies
@@ -329,8 +331,7 @@ impl Search<'_> {
         if new_us >= old_us {
             return Ok(None);
         }
-        let Runner { jobs, stop } = self.runner;
-        let tolerated_ms = tuning::tolerated_pause_ms(&setup(changed)?.layout, jobs, stop);
+        let tolerated_ms = tuning::tolerated_pause_ms(&setup(changed)?.layout, self.runner);
         Ok(tolerated_ms.map_err(NoAnswer::Costs)?.map(pause_cost))
     }
 }

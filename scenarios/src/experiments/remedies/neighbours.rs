@@ -9,10 +9,11 @@ use redrill_reports::summary::RunSummary;
 use super::hits::Hits;
 use super::other_lengths::scaled;
 use super::proposals::Mechanism;
-use super::runner::{NoAnswer, Runner};
+use super::runs::{NoAnswer, run_all};
 use super::variant::{Runs, Variant};
 use crate::advice::change::durations::seconds;
 use crate::builder::Drill;
+use crate::run::runner::Runner;
 
 const SEEDS: u64 = 4;
 
@@ -135,7 +136,7 @@ impl<'a> Neighbours<'a> {
 
     fn run(&self, drill: &Drill) -> Result<Vec<RunSummary>, NoAnswer> {
         let work = Vec::from_iter(self.seeds.clone().map(|seed| (drill, seed)));
-        let runs = self.runner.run(&work)?.into_iter();
+        let runs = run_all(self.runner, &work)?.into_iter();
         Ok(runs.map(|(summary, _)| summary).collect())
     }
 }

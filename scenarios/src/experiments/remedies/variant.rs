@@ -5,7 +5,7 @@ use redrill_reports::summary::RunSummary;
 
 use super::hits::Hits;
 use super::proposals::Proposal;
-use super::runner::NoAnswer;
+use super::runs::NoAnswer;
 use crate::advice::change::durations::seconds;
 use crate::advice::failures::prices::Setup;
 use crate::builder::Drill;

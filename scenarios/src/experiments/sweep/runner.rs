@@ -16,6 +16,7 @@ use super::plan::{PlannedConfiguration, Sweep};
 use crate::drill::ENDLESS_RECORDING_US;
 use crate::drill::describe::assumed_weather;
 use crate::run::judge::judge;
+use crate::run::runner::Runner;
 
 /// Older simulations had no [`Risks`](super::weather_runs::Risks). What the weather did is in their runs themselves.
 const FIRST_WITH_WEATHER_RUNS: u32 = 3;
@@ -53,7 +54,7 @@ pub enum SweepError {
         error: RunError,
     },
     #[error(transparent)]
-    Threads(RunError),
+    Threads(#[from] RunError),
     /// A finished run could not be saved.
     #[error(transparent)]
     Journal(#[from] JournalError),
@@ -178,26 +179,11 @@ impl Sweep {
         stop: &AtomicBool,
         each: impl Fn(usize, &RunSummary) -> Result<(), JournalError> + Sync,
     ) -> Result<FinishedRuns, SweepError> {
-        let has_failed = AtomicBool::new(false);
-        let made = in_parallel(wanted.len(), self.jobs, |index| {
-            if has_failed.load(Ordering::Relaxed) || stop.load(Ordering::Relaxed) {
-                return Ok(None);
-            }
-            let Wanted {
-                configuration,
-                seed,
-                ..
-            } = wanted[index];
-            let run = self.run_one(wanted[index]);
-            let kept = run.and_then(|run| {
-                each(configuration, &run)?;
-                Ok(Some(((configuration, seed), run)))
-            });
-            has_failed.fetch_or(kept.is_err(), Ordering::Relaxed);
-            kept
-        });
-        let made = made.map_err(SweepError::Threads)?.into_iter();
-        made.filter_map(Result::transpose).collect()
+        Runner::until(self.jobs, stop).finished("", wanted, |&wanted| {
+            let run = self.run_one(wanted)?;
+            each(wanted.configuration, &run)?;
+            Ok(((wanted.configuration, wanted.seed), run))
+        })
     }
 
     fn run_one(&self, wanted: Wanted) -> Result<RunSummary, SweepError> {

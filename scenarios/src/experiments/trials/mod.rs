@@ -21,6 +21,7 @@ use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::sweep::{Journal, SweepError};
+use crate::run::runner::Runner;
 use crate::run::shard::Shard;
 pub(super) use choice::Level;
 pub(super) use scale::Scale;
@@ -179,21 +180,10 @@ impl<'a> Bench<'a> {
             .iter()
             .filter(|key| !self.finished.contains_key(key))
             .collect();
-        let has_failed = AtomicBool::new(false);
-        let made = in_parallel(missing.len(), self.seeds.jobs, |index| {
-            let is_over =
-                has_failed.load(Ordering::Relaxed) || self.watch.stop.load(Ordering::Relaxed);
-            let trial = (!is_over).then(|| self.make(missing[index]))?;
-            has_failed.fetch_or(trial.is_err(), Ordering::Relaxed);
-            Some(trial)
-        });
-        let made = made.map_err(|error| Halt::Failed(SweepError::Threads(error)))?;
-        for (key, trial) in missing.into_iter().zip(made) {
-            if let Some(trial) = trial {
-                self.finished
-                    .insert(key.clone(), trial.map_err(Halt::Failed)?);
-            }
-        }
+        let made = Runner::until(self.seeds.jobs, self.watch.stop)
+            .finished("", &missing, |&key| Ok((key.clone(), self.make(key)?)))
+            .map_err(Halt::Failed)?;
+        self.finished.extend(made);
         let trials = keys.iter().map(|key| self.finished.get(key).cloned());
         trials.collect::<Option<_>>().ok_or(Halt::Stopped)
     }

@@ -24,6 +24,7 @@ use crate::advice::rules::trade_offs::busy_threshold_ms;
 use crate::builder::Drill;
 use crate::layout::Layout;
 use crate::run::memory;
+use crate::run::runner::Runner;
 use crate::run::shard::Shard;
 use drills::Drills;
 
@@ -72,23 +73,17 @@ pub struct Tuner {
 /// The row of a tuning for the node-timeout of this cluster, on built-in nodes. `None` if no pause has got a master replaced.
 pub(crate) fn tolerated_pause_ms(
     layout: &Layout,
-    jobs: usize,
-    stop: &AtomicBool,
+    runner: Runner<'_>,
 ) -> Result<Option<f64>, String> {
     let mut built_in = layout.clone();
     built_in.scenario.servers = None;
     let drills = Drills::new(&built_in)?;
     let timeout_ms = (layout.scenario.config.node_timeout_us() / 1000).to_string();
-    let trials = in_parallel(SEEDS as usize, jobs, |seed| {
-        (!stop.load(Ordering::Relaxed))
-            .then(|| drills.trial(Experiment::Pause, &timeout_ms, seed as u64, None))
-    });
-    let trials = trials
-        .map_err(|error| error.to_string())?
-        .into_iter()
-        .flatten();
-    let trials = trials
-        .collect::<Result<Vec<_>, _>>()
+    let seeds: Vec<u64> = (0..SEEDS).collect();
+    let trials = runner
+        .finished("", &seeds, |&seed| {
+            drills.trial(Experiment::Pause, &timeout_ms, seed, None)
+        })
         .map_err(|error| error.to_string())?;
     let spread = Spread::of(Experiment::Pause, &trials);
     Ok(spread

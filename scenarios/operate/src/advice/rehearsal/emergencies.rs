@@ -4,6 +4,7 @@ use redrill_reports::advice::Instructions;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::{Emergency, Stop};
 use redrill_reports::text::rough_time;
+use redrill_sim::RunError;
 use tiny_sort::stable::sort_by_key;
 
 use super::not_simulated;
@@ -37,13 +38,11 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         !matches!(it.failure.subject(), Subject::Place(_))
     });
     down.truncate(MOST_EMERGENCIES);
-    let found = redrill_sim::in_parallel(down.len(), bench.jobs, |index| {
-        let emergency = (!bench.is_stopped()).then(|| emergency(layout, down[index]));
-        (bench.progress)("trying repairs");
-        emergency
+    let found = bench.runner.finished("trying repairs", &down, |tested| {
+        Ok::<_, RunError>(emergency(layout, tested))
     });
     let mut all: Vec<Emergency> = Vec::new();
-    for emergency in found.into_iter().flatten().flatten() {
+    for emergency in found.into_iter().flatten() {
         match all
             .iter_mut()
             .find(|it| it.advice.commands == emergency.advice.commands)

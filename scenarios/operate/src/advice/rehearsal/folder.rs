@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::Runs;
 use redrill_reports::summary::{Invocation, ON_CLUSTER, explanations};
+use redrill_sim::RunError;
 
 use redrill::advice::failures::bench::{Bench, Tested};
 use redrill::advice::trial::Trial;
@@ -54,20 +55,17 @@ impl Folder<'_> {
                 .map(|it| self.add_drill(layout, (&(stem(it) + ".toml"), cluster), &it.drill)),
         );
         // A quote can cost a run too, so we make the words beside the pages.
-        let done = redrill_sim::in_parallel(results.len(), bench.jobs, |index| {
-            let (tested, invocation) = (&results[index], &invocations[index]);
-            if bench.is_stopped() {
-                return None;
-            }
-            let (page, seed) = (OnceLock::new(), tested.worst().summary.seed);
-            Trial::watched(&tested.scenario, seed, &invocation.repeat(seed), &|run| {
-                drop(page.set(run.report()))
-            })
-            .ok()?;
-            let runs = runs(tested, invocation, &tested.names);
-            (bench.progress)("writing pages");
-            Some((runs, page.into_inner().flatten()))
-        });
+        let work: Vec<_> = results.iter().zip(&invocations).collect();
+        let done = bench
+            .runner
+            .run("writing pages", &work, |&(tested, invocation)| {
+                let (page, seed) = (OnceLock::new(), tested.worst().summary.seed);
+                Trial::watched(&tested.scenario, seed, &invocation.repeat(seed), &|run| {
+                    drop(page.set(run.report()))
+                })?;
+                let runs = runs(tested, invocation, &tested.names);
+                Ok::<_, RunError>((runs, page.into_inner().flatten()))
+            });
         let done = done
             .into_iter()
             .flatten()

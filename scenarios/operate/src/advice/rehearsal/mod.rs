@@ -16,6 +16,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 
 use redrill::Drill;
+use redrill::internal::Runner;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::limits::Limit;
 use redrill_reports::rehearsal::{Plan, Rehearsal, Rehearsed, Runs, SCHEMA_VERSION};
@@ -90,9 +91,11 @@ pub fn rehearse(drill: &Drill, options: &Options<'_>) -> Result<Finished, String
     check(layout, options)?;
     let bench = Bench {
         first_seed: options.seeds.as_ref().map_or(0, |seeds| seeds.start),
-        jobs: options.jobs,
-        stop: options.stop,
-        progress: options.progress,
+        runner: Runner {
+            jobs: options.jobs,
+            stop: options.stop,
+            progress: options.progress,
+        },
         is_built_in: false,
     };
     let as_it_is = (!damaged_nodes::sentences(layout).is_empty())
@@ -122,7 +125,7 @@ pub fn rehearse(drill: &Drill, options: &Options<'_>) -> Result<Finished, String
     )?;
     let before = (layout.clone(), results);
     let mut planned = None;
-    if options.makes_plan && !bench.is_stopped() {
+    if options.makes_plan && !bench.runner.is_stopped() {
         let search = Search::run(bench, layout, as_it_is.as_ref(), &before.1, options.limits)?;
         planned = add_plan(
             &mut rehearsal,
@@ -141,7 +144,7 @@ pub fn rehearse(drill: &Drill, options: &Options<'_>) -> Result<Finished, String
             after.as_ref().unwrap_or(&before),
         )?;
     }
-    rehearsal.is_interrupted = bench.is_stopped();
+    rehearsal.is_interrupted = bench.runner.is_stopped();
     let limits = options.limits.iter().cloned();
     rehearsal.limits = limits.map(|limit| limit.judge(&rehearsal)).collect();
     let findings = conclusions::Findings {
@@ -359,7 +362,7 @@ fn add_plan(
     let applications =
         seeds(&before.0, options, &Subject::RollingRestart).clamp(1, MOST_APPLICATIONS);
     let Some((application, applied)) = search.confirm(bench, &before.0, applications) else {
-        rehearsal.plan = (!bench.is_stopped()).then(|| Plan {
+        rehearsal.plan = (!bench.runner.is_stopped()).then(|| Plan {
             rejected: search.rejected,
             ..Plan::default()
         });
@@ -370,7 +373,7 @@ fn add_plan(
         seeds(&after, options, it)
     })?;
     let written = search.written(&application.layout, [&before.1, &results], folder)?;
-    if bench.is_stopped() {
+    if bench.runner.is_stopped() {
         return Ok(None);
     }
     folder.files.extend([

@@ -46,7 +46,7 @@ pub(super) fn risks<'a>(bench: Bench<'_>, layout: &Layout, results: &'a [Tested]
     };
     weakened(true)
         .chain(weakened(false).take(MOST_RISKS))
-        .take_while(|_| !bench.is_stopped())
+        .take_while(|_| !bench.runner.is_stopped())
         .filter_map(|weakened| weakened.tried(bench, layout))
         .collect()
 }

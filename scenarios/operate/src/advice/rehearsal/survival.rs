@@ -2,6 +2,7 @@
 
 use redrill::Drill;
 use redrill::drill::node_patterns::ZoneRule;
+use redrill::internal::Runner;
 use redrill_reports::diagnostics::{
     Block, Diagnostic, RealNames, Section, Sentence, View, sentence,
 };
@@ -181,9 +182,7 @@ fn run(
     let scenarios = scenarios.collect::<Result<Vec<_>, String>>()?;
     let bench = Bench {
         first_seed: 0,
-        jobs,
-        stop: &std::sync::atomic::AtomicBool::new(false),
-        progress: &|_| (),
+        runner: Runner::new(jobs),
         is_built_in: true,
     };
     bench.trials("", &Vec::from_iter(scenarios.iter().map(|it| (it, seeds))))

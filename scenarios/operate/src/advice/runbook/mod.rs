@@ -14,6 +14,7 @@ mod victims;
 use std::fmt::Write;
 use std::sync::OnceLock;
 
+use redrill::internal::Runner;
 use redrill::{Drill, RunDrillError};
 use redrill_reports::escape::markdown;
 use redrill_reports::lead::Spread;
@@ -58,10 +59,7 @@ pub fn write(drill: &Drill) -> Result<String, RunDrillError> {
         let (_, moments) = with_moments(&scenario, *first)?;
         victims::pin(&mut scenario, &moments);
     }
-    let all = in_parallel(seeds.len(), jobs, |index| {
-        with_moments(&scenario, seeds[index])
-    })?;
-    let mut all = all.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let mut all = Runner::new(jobs).finished("", seeds, |&seed| with_moments(&scenario, seed))?;
     let first = victims(&all[0].1);
     all.retain(|it| victims(&it.1) == first);
     let (trials, moments): (Vec<_>, Vec<_>) = all.into_iter().unzip();

@@ -252,7 +252,7 @@ impl<'a> Search<'a> {
     }
 
     fn consider(&mut self, aim: Aim, change: Option<Change>) -> Result<(), String> {
-        let Some(change) = change.filter(|_| !self.bench.is_stopped()) else {
+        let Some(change) = change.filter(|_| !self.bench.runner.is_stopped()) else {
             return Ok(());
         };
         if change.needs_config() && !self.layout.operations.has_config() {
@@ -298,7 +298,7 @@ impl<'a> Search<'a> {
         layout: &Layout,
         seeds: u64,
     ) -> Option<(Application, Applied)> {
-        while !bench.is_stopped() {
+        while !bench.runner.is_stopped() {
             let last = self.accepted.last()?.change.clone();
             let whole = self
                 .accepted

@@ -54,7 +54,7 @@ pub(super) fn risks(
         .for_each(|mishap| risks[mishap.stage].faults += 1);
     let mut found = Vec::new();
     for batch in mishaps.chunks(BATCH) {
-        if runner.left_us == 0 || bench.is_stopped() {
+        if runner.left_us == 0 || bench.runner.is_stopped() {
             break;
         }
         let drills = batch.iter().map(|mishap| {

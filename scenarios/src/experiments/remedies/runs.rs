@@ -1,13 +1,13 @@
-//! Runs the drills of a search side by side, until it is told to stop.
+//! The runs of a search for what helps.
 
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::summary::RunSummary;
-use redrill_sim::{RunError, in_parallel};
+use redrill_sim::RunError;
 
 use super::hits::Hits;
 use crate::builder::Drill;
+use crate::run::runner::Runner;
 
 /// Why it is not known what helps.
 #[derive(Debug, thiserror::Error)]
@@ -23,29 +23,14 @@ pub enum NoAnswer {
     Costs(String),
 }
 
-#[derive(Clone, Copy)]
-pub(super) struct Runner<'a> {
-    pub(super) jobs: usize,
-    pub(super) stop: &'a AtomicBool,
-}
-
-impl Runner<'_> {
-    pub(super) fn check_stop(self) -> Result<(), NoAnswer> {
-        if self.stop.load(Ordering::Relaxed) {
-            return Err(NoAnswer::Interrupted);
-        }
-        Ok(())
-    }
-
-    /// Each drill with its seed.
-    pub(super) fn run(self, work: &[(&Drill, u64)]) -> Result<Vec<(RunSummary, Hits)>, NoAnswer> {
-        let done = in_parallel(work.len(), self.jobs, |job| {
-            self.check_stop()?;
-            let (drill, seed) = work[job];
-            Ok(run(drill, seed)?)
-        });
-        done?.into_iter().collect()
-    }
+/// Each drill with its seed.
+pub(super) fn run_all(
+    runner: Runner<'_>,
+    work: &[(&Drill, u64)],
+) -> Result<Vec<(RunSummary, Hits)>, NoAnswer> {
+    let done = runner.run("", work, |&(drill, seed)| run(drill, seed))?;
+    let complete: Option<Vec<_>> = done.into_iter().collect();
+    complete.ok_or(NoAnswer::Interrupted)
 }
 
 /// A change with which the drill cannot run is no reason to give up the others.
