@@ -14,7 +14,6 @@ mod terminal;
 mod tests;
 
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use crate::text::counted;
 pub use codes::Code;
@@ -270,7 +269,7 @@ impl Answer {
         otherwise: impl Into<Sentence>,
         basis: impl Into<Sentence>,
     ) -> Self {
-        sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
+        diagnostics.sort_by_key(|diagnostic| diagnostic.severity);
         let worst = diagnostics.first().map(|first| first.severity);
         Self {
             verdict: worst.unwrap_or(Severity::Note).verdict(),

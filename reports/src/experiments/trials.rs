@@ -4,7 +4,6 @@
 //! several machines can simply be put together.
 
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use super::parts::{self, Part};
 use super::sweep::MergeError;
@@ -122,10 +121,10 @@ impl Trials {
             let own = whole.lines.iter_mut().flat_map(|line| &mut line.points);
             for (all, more) in own.zip(part.lines.into_iter().flat_map(|line| line.points)) {
                 all.runs.extend(more.runs);
-                sort_by_key(&mut all.runs, |run| run.seed);
+                all.runs.sort_by_key(|run| run.seed);
             }
         }
-        sort_by_key(&mut whole.parts, |part| (part.of, part.number));
+        whole.parts.sort_by_key(|part| (part.of, part.number));
         if whole.missing_parts().is_none() {
             whole.parts.clear();
         }

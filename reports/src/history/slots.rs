@@ -9,7 +9,6 @@ use litemap::LiteMap;
 use redrill_node::{Fact, SLOT_COUNT, SlotRange, SlotSet};
 use redrill_sim::checkers::{ClusterModel, LossCause, LossLedger};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
-use tiny_sort::stable::sort_by_key;
 
 use super::elections::Promotion;
 use super::nodes::own_slots;
@@ -257,9 +256,7 @@ impl History<'_> {
         let mut offers: Vec<(Interval, u64)> = present
             .filter_map(|claim| Some((self.offer(claim, span)?, claim.config_epoch)))
             .collect();
-        sort_by_key(&mut offers, |(offer, epoch)| {
-            (offer.state == State::Serving, *epoch)
-        });
+        offers.sort_by_key(|(offer, epoch)| (offer.state == State::Serving, *epoch));
         if let Some((best, _)) = offers.pop() {
             let rival = offers
                 .iter()

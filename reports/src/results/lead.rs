@@ -1,7 +1,6 @@
 //! The answer with which every page begins: one sentence, how long writes stopped, what was lost, and what to do.
 
 use redrill_sim::scenario::Measure;
-use tiny_sort::stable::sort_by;
 
 use crate::results::measures::{Measures, Value};
 use crate::statistics::quantile;
@@ -34,7 +33,7 @@ impl Spread {
     pub fn of(values: impl IntoIterator<Item = Value>) -> Option<Self> {
         let values: Vec<Value> = values.into_iter().collect();
         let mut sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
-        sort_by(&mut sorted, f64::total_cmp);
+        sorted.sort_by(f64::total_cmp);
         Some(Self {
             least_ms: *sorted.first()?,
             typical_ms: quantile(&sorted, 0.5)?,

@@ -11,7 +11,6 @@ use litemap::LiteMap;
 use redrill_sim::trace::{NodeNumber, Trace};
 use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
-use tiny_sort::stable::sort_by_key;
 
 use crate::drawing::model::{Model, NodeTimeline, Problem, Role, Span};
 
@@ -68,7 +67,7 @@ struct Track<'a> {
 impl Track<'_> {
     /// Puts each slice on the first thread that is free at its time. `unused` has the numbers for new threads.
     fn write(mut self, events: &mut Vec<Value>, unused: &mut RangeFrom<usize>) {
-        sort_by_key(&mut self.slices, |(_, span)| span.from_us);
+        self.slices.sort_by_key(|(_, span)| span.from_us);
         let mut busy_until_us: LiteMap<usize, u64> = LiteMap::new();
         for (words, span) in self.slices {
             let free = busy_until_us.iter().find(|(_, us)| **us <= span.from_us);

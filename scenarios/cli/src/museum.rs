@@ -11,7 +11,6 @@ use redrill_reports::table::{Side, Table};
 use redrill_reports::text::TERMINAL_WIDTH;
 use redrill_sim::in_parallel;
 use serde_json::{Value, json};
-use tiny_sort::stable::sort_by;
 
 use super::{Exit, Format, files, interrupt, output};
 use crate::exit::OrExit;
@@ -188,7 +187,7 @@ fn page(searched: &[Searched]) -> String {
         .iter()
         .filter_map(|one| Some(one.found?.1))
         .collect();
-    sort_by(&mut seconds, f64::total_cmp);
+    seconds.sort_by(f64::total_cmp);
     let median = seconds.get(seconds.len() / 2);
     let median = median.map_or_else(String::new, |median| format!(", median {median:.1} s"));
     format!(

@@ -15,7 +15,6 @@ use redrill_sim::checkers::Findings;
 use redrill_sim::panics::{self, Panic};
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::{WorldKind, trace_io};
-use tiny_sort::stable::sort_by_key;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::rerun::{Rerun, selected_seed, target_folder};
@@ -136,7 +135,7 @@ impl Drill {
         let mut worst = worst.lock().unwrap_or_else(PoisonError::into_inner);
         let is_worse = |kept: &Kept| {
             let mut both = vec![kept.summary.clone(), run.summary.clone()];
-            sort_by_key(&mut both, |summary| summary.seed);
+            both.sort_by_key(|summary| summary.seed);
             let both = Summary::new(self.scenario(), "", &Default::default(), both);
             both.worst_seed() == Some(run.summary.seed)
         };

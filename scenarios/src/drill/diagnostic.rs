@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::{fmt, iter};
 
 use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Renderer, Snippet};
-use tiny_sort::stable::sort_by_key;
 
 use redrill_reports::escape::printable;
 use redrill_reports::text::wrapped;
@@ -196,7 +195,7 @@ impl Diagnostics {
         let mut resolved: Vec<Diagnostic> = (self.found.into_iter())
             .map(|draft| draft.resolve(sources))
             .collect();
-        sort_by_key(&mut resolved, |diagnostic| diagnostic.position);
+        resolved.sort_by_key(|diagnostic| diagnostic.position);
         (resolved.into_iter()).partition(|diagnostic| diagnostic.severity == Severity::Error)
     }
 }

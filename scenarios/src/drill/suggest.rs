@@ -1,7 +1,5 @@
 //! Suggestions for misspelled names.
 
-use tiny_sort::stable::sort_by;
-
 /// Minimum similarity for a suggestion, 0 to 1.
 const MIN_SIMILARITY: f64 = 0.75;
 
@@ -32,7 +30,7 @@ pub(crate) fn similar_names<'a>(
         .map(|candidate| (similarity(&name, candidate), candidate))
         .filter(|(similarity, candidate)| *similarity >= MIN_SIMILARITY || contains(candidate))
         .collect();
-    sort_by(&mut similar, |(one, _), (other, _)| other.total_cmp(one));
+    similar.sort_by(|(one, _), (other, _)| other.total_cmp(one));
     let names = similar.into_iter().map(|(_, candidate)| candidate);
     names.take(MAX_NAMES).collect()
 }

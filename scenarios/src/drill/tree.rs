@@ -5,7 +5,6 @@
 
 use std::ops::Range;
 
-use tiny_sort::stable::sort_by_key;
 use toml::de::{DeArray, DeTable, DeValue};
 
 use super::deployment_file::DeploymentFile;
@@ -334,7 +333,7 @@ impl TreeBuilder<'_> {
                 value: self.value(value.get_ref(), self.whole.part(&value.span())),
             })
             .collect();
-        sort_by_key(&mut entries, |entry| entry.key.span.range().start);
+        entries.sort_by_key(|entry| entry.key.span.range().start);
         Table { entries }
     }
 

@@ -13,7 +13,6 @@ use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind, in_parallel, run};
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 /// At most this many shards are upgraded, so that a large cluster does not take longer.
 pub const SHARDS: usize = 3;
@@ -266,7 +265,7 @@ fn shards(scenario: &Scenario) -> Vec<(String, Vec<String>)> {
         )
     };
     let mut shards: Vec<(String, Vec<String>)> = masters.map(shard).collect();
-    sort_by_key(&mut shards, |(_, replicas)| replicas.is_empty());
+    shards.sort_by_key(|(_, replicas)| replicas.is_empty());
     // One without replicas behaves in another way, so it must be among them.
     if shards.len() > SHARDS
         && let Some(lone) = shards.pop_if(|(_, replicas)| replicas.is_empty())

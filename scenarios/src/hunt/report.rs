@@ -9,7 +9,6 @@ use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::servers::Builds;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 use toml::Table;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -184,7 +183,7 @@ impl HuntReport {
         self.still_broken.sort();
         self.still_broken.dedup();
         self.parts.extend(other.parts);
-        sort_by_key(&mut self.parts, |part| (part.of, part.number));
+        self.parts.sort_by_key(|part| (part.of, part.number));
         self.interrupted |= other.interrupted;
         if self.unknown_servers.is_empty() {
             self.unknown_servers = other.unknown_servers;
@@ -324,7 +323,7 @@ impl Hunted {
                 }
             }
         }
-        sort_by_key(&mut self.reasons, |reason| reason.first_seed);
+        self.reasons.sort_by_key(|reason| reason.first_seed);
         for group in other.groups {
             match self.groups.iter_mut().find(|known| known.is_same(&group)) {
                 None => self.groups.push(group),
@@ -337,6 +336,7 @@ impl Hunted {
                 }
             }
         }
-        sort_by_key(&mut self.groups, |group| group.seeds.first().copied());
+        self.groups
+            .sort_by_key(|group| group.seeds.first().copied());
     }
 }

@@ -8,7 +8,6 @@ use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::servers::Builds;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 use toml::Table;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 

@@ -15,7 +15,6 @@ use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::scenario::{NodeSpec, Scenario};
-use tiny_sort::stable::sort_by_key;
 use toml::Table;
 
 use crate::drill::node_patterns::{NodeNames, ZoneRule};
@@ -212,7 +211,7 @@ impl Layout {
     /// The masters with slots, in the order of these.
     pub fn masters(&self) -> Vec<usize> {
         let mut masters = Vec::from_iter(self.scenario.cluster.masters());
-        sort_by_key(&mut masters, |it| self.nodes()[*it].slots.iter().min());
+        masters.sort_by_key(|it| self.nodes()[*it].slots.iter().min());
         masters
     }
 
@@ -249,7 +248,7 @@ impl Layout {
             indexmap::IndexMap::new();
         let mut by_address = self.all(|_| true);
         let named = |node| self.scenario.deployment.host(node).map(|it| &it.name);
-        sort_by_key(&mut by_address, |it| {
+        by_address.sort_by_key(|it| {
             (
                 named(*it),
                 self.troubles[*it].lacks_address,

@@ -8,7 +8,6 @@ use std::sync::Arc;
 use redrill_node::{
     Address, Config, NodeFlags, NodeId, Quirk, SavedNode, SavedState, Seed, SlotSet,
 };
-use tiny_sort::stable::sort_by;
 
 use crate::client::Logins;
 use crate::director::weather::{self, TooManyWeatherFaults, WeatherFault};
@@ -296,7 +295,7 @@ fn ids(specs: &[NodeSpec], streams: &Streams) -> Result<Vec<NodeId>, PlanError> 
 /// The indexes of the first two equal items.
 fn first_duplicate<T: Ord>(items: &[T]) -> Option<(usize, usize)> {
     let mut order: Vec<usize> = (0..items.len()).collect();
-    sort_by(&mut order, |&a, &b| items[a].cmp(&items[b]).then(a.cmp(&b)));
+    order.sort_by(|&a, &b| items[a].cmp(&items[b]).then(a.cmp(&b)));
     order
         .windows(2)
         .find(|pair| items[pair[0]] == items[pair[1]])

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use redrill_node::{NodeId, Slot, SlotSet};
-use tiny_sort::stable::sort_by_key;
 
 use super::status::Peer;
 use super::world::World;
@@ -358,8 +357,8 @@ fn minority(roles: &Roles, choices: &mut Stream) -> Vec<NodeNumber> {
     let share = (replicas.len() * count + masters.len() / 2) / masters.len();
     let key = choices.word();
     let rank = |node: &NodeNumber| draw(key, (*node).into(), 0);
-    sort_by_key(&mut masters, rank);
-    sort_by_key(&mut replicas, rank);
+    masters.sort_by_key(rank);
+    replicas.sort_by_key(rank);
     masters
         .into_iter()
         .take(count)

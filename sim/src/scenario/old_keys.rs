@@ -4,7 +4,6 @@
 //! needs no record for them.
 
 use redrill_node::{SLOT_COUNT, Slot, SlotRange, key_digest, key_slot};
-use tiny_sort::stable::sort_by_key;
 
 use super::hosts::NodeNumber;
 
@@ -55,7 +54,7 @@ pub fn old_keys<'a>(slots: impl Iterator<Item = &'a [SlotRange]>) -> Vec<OldKey>
         let master = owners[usize::from(slot)].filter(|it| left.remove(it));
         keys.extend(master.map(|master| OldKey { master, name, slot }));
     }
-    sort_by_key(&mut keys, |it| it.master);
+    keys.sort_by_key(|it| it.master);
     keys
 }
 

@@ -12,7 +12,6 @@ use redrill_sim::trace::{
     Trace,
 };
 use redrill_sim::weather::WeatherKind;
-use tiny_sort::stable::sort_by_key;
 
 use super::Span;
 use crate::text::length;
@@ -142,9 +141,7 @@ fn notable(trace: &Trace, bands: &[FaultBand]) -> BTreeSet<FaultSource> {
     };
     let mut found: Vec<&FaultBand> = bands.iter().filter(|band| band.weather.is_some()).collect();
     found.retain(|band| is_grave(band) || band.span.length_us() >= timeout_us);
-    sort_by_key(&mut found, |band| {
-        (!is_grave(band), Reverse(band.span.length_us()), band.source)
-    });
+    found.sort_by_key(|band| (!is_grave(band), Reverse(band.span.length_us()), band.source));
     found.truncate(MAX_NOTABLE);
     found.iter().map(|band| band.source).collect()
 }

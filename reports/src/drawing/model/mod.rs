@@ -22,7 +22,6 @@ use litemap::LiteMap;
 use redrill_node::NodeId;
 use redrill_sim::checkers::{self, Findings};
 use redrill_sim::trace::{Event, Header, NodeNumber, Phase, Trace};
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::History;
 pub use crate::history::Span;
@@ -165,9 +164,7 @@ impl Model {
         }
         scores.retain(|_, importance| *importance > 0);
         let mut order: Vec<(NodeNumber, usize)> = scores.into_iter().collect();
-        sort_by_key(&mut order, |(node, importance)| {
-            (std::cmp::Reverse(*importance), *node)
-        });
+        order.sort_by_key(|(node, importance)| (std::cmp::Reverse(*importance), *node));
         let failovers = self.failovers.iter();
         let failovers = failovers.filter(|failover| failover.span().overlaps(part));
         let masters =

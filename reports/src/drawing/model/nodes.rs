@@ -7,7 +7,6 @@ use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, NodeInfo, NodeNumber, PauseKind, ProcessChange};
-use tiny_sort::stable::sort_by_key;
 
 use super::{NodeLookup, Span};
 use crate::history::{Changes, History};
@@ -234,7 +233,7 @@ impl Builder {
         for (span, problem) in self.process.during(run).chain(self.isolation.during(run)) {
             problems.extend(problem.map(|problem| ProblemSpan { problem, span }));
         }
-        sort_by_key(&mut problems, |problem| problem.span.from_us);
+        problems.sort_by_key(|problem| problem.span.from_us);
         let state_fail = self.state_fail.during(run).filter(|(_, fails)| *fails);
         NodeTimeline {
             number: self.node,

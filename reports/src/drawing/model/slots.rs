@@ -7,7 +7,6 @@ use redrill_node::SlotRange;
 use redrill_sim::checkers::slot_map::add_range;
 use redrill_sim::judge::programs::Routes;
 use redrill_sim::trace::NodeNumber;
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, Length, Span, State};
 
@@ -76,9 +75,7 @@ pub(super) fn coverage(history: &History<'_>) -> SlotCoverage {
         .into_iter()
         .map(|(owner, ranges)| group(history, owner, ranges));
     let mut groups: Vec<SlotGroup> = groups.collect();
-    sort_by_key(&mut groups, |group| {
-        (group.first_owner.is_none(), group.ranges[0])
-    });
+    groups.sort_by_key(|group| (group.first_owner.is_none(), group.ranges[0]));
     SlotCoverage {
         all: group(history, None, history.slots.ranges().collect()),
         groups,

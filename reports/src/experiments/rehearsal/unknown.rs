@@ -1,7 +1,6 @@
 //! What the input does not say about the cluster, and how the results depend on it.
 
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use super::{Effect, Loss, Rehearsal, Rehearsed, Stop};
 use crate::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
@@ -141,9 +140,8 @@ impl Rehearsal {
             }
         });
         let mut questions: Vec<_> = questions.collect();
-        sort_by_key(&mut questions, |question| {
-            (question.cautions.is_empty(), question.consequence.is_none())
-        });
+        questions
+            .sort_by_key(|question| (question.cautions.is_empty(), question.consequence.is_none()));
         questions
     }
 
@@ -222,7 +220,7 @@ impl Rehearsal {
                 }
             }
         }
-        sort_by_key(&mut groups, |group| (group.when, !group.is_decisive));
+        groups.sort_by_key(|group| (group.when, !group.is_decisive));
         let cases = groups.chunk_by(|one, next| one.when == next.when);
         cases
             .flat_map(|case| case.iter().take(MOST_RESULTS).cloned())

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tiny_sort::stable::sort_by_key;
-
 use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
 use crate::experiments::brief::{Block, Brief, how_sure, troubles};
 use crate::results::summary::DrillOutcome;
@@ -113,7 +111,7 @@ impl Breaks {
             *reasons.entry(why).or_default() += 1;
         }
         let mut reasons: Vec<_> = reasons.into_iter().collect();
-        sort_by_key(&mut reasons, |(_, count)| std::cmp::Reverse(*count));
+        reasons.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         reasons
     }
 

@@ -2,7 +2,6 @@
 
 use redrill_sim::scenario::{Measure, Per};
 use serde::Serialize;
-use tiny_sort::stable::sort_by;
 
 use super::costs::FAILURES_PER_YEAR;
 use super::goal::{Judged, Judgement};
@@ -226,7 +225,7 @@ impl Sweep {
             return;
         }
         let mut met = self.candidates(Judgement::Met);
-        sort_by(&mut met, |one, other| {
+        met.sort_by(|one, other| {
             self.use_of_limit(*one)
                 .total_cmp(&self.use_of_limit(*other))
         });

@@ -4,7 +4,6 @@ use redrill_sim::checkers::Verdict as OfInvariants;
 use redrill_sim::scenario::{Measure, Unit};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use super::weather_runs::by_seed;
 use super::{DAYS_PER_YEAR, WeatherRun};
@@ -121,9 +120,7 @@ pub enum BetterOrWorse {
 /// The measures that are compared, with their statistics. What clients notice comes first.
 fn compared() -> impl Iterator<Item = (Measure, &'static [Compared])> {
     let mut measures = Measure::ALL.to_vec();
-    sort_by_key(&mut measures, |it| {
-        !matches!(it, Measure::WriteGap | Measure::ReadGap)
-    });
+    measures.sort_by_key(|it| !matches!(it, Measure::WriteGap | Measure::ReadGap));
     let measures = measures
         .into_iter()
         .filter(|it| Definition::of(*it).is_compared);

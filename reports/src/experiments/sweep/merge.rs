@@ -1,7 +1,5 @@
 //! Puts the parts of a sweep together that several machines have run.
 
-use tiny_sort::stable::sort_by_key;
-
 use super::SweepData;
 use crate::experiments::parts::Part;
 
@@ -56,9 +54,9 @@ impl SweepData {
         }
         whole.seeds.sort_unstable();
         for configuration in &mut whole.configurations {
-            sort_by_key(&mut configuration.runs, |run| run.seed);
+            configuration.runs.sort_by_key(|run| run.seed);
         }
-        sort_by_key(&mut whole.parts, |part| (part.of, part.number));
+        whole.parts.sort_by_key(|part| (part.of, part.number));
         if whole.missing_parts().is_none() {
             whole.parts.clear();
         }

@@ -11,7 +11,6 @@ pub use self::busy_threshold::{BUSY_REASON, BUSY_THRESHOLD, NewTimeout};
 pub use self::words::{LOW_MS, pause_cost};
 
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by;
 
 use super::trials::{Exception, Point, Trial, Trials};
 use crate::results::measures::Value;
@@ -339,7 +338,7 @@ impl Spread {
             Some(Value { value, at_least })
         });
         let mut values: Vec<Value> = values.collect::<Option<_>>()?;
-        sort_by(&mut values, |one, other| one.value.total_cmp(&other.value));
+        values.sort_by(|one, other| one.value.total_cmp(&other.value));
         let sorted: Vec<f64> = values.iter().map(|it| it.value).collect();
         Some(Self {
             min_ms: *sorted.first()?,

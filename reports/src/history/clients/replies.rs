@@ -109,7 +109,7 @@ impl Clients {
             *counts.entry(error).or_default() += 1;
         }
         let mut counts = counts.into_tuple_vec();
-        tiny_sort::stable::sort_by_key(&mut counts, |(_, count)| Reverse(*count));
+        counts.sort_by_key(|(_, count)| Reverse(*count));
         counts
     }
 

@@ -6,7 +6,6 @@
 use redrill_sim::log::attempt::Attempt;
 use redrill_sim::log::attempt::Silence;
 use redrill_sim::trace::{ClientNumber, Event, Outcome, Record};
-use tiny_sort::stable::sort_by_key;
 
 use super::{meanwhile, own_figures};
 use crate::history::{History, Length, Outage, Span, Window};
@@ -26,7 +25,7 @@ pub(super) fn find(history: &History<'_>) -> Vec<Aside> {
     let records = &history.trace.records;
     // Shards that only stop because of another one have a shorter outage, so that other one is named.
     let mut outages = Vec::from_iter(history.outages.iter().filter(|it| it.next.is_some()));
-    sort_by_key(&mut outages, |it| std::cmp::Reverse(it.span.length_us()));
+    outages.sort_by_key(|it| std::cmp::Reverse(it.span.length_us()));
     let mut found = Vec::new();
     let clients = (0..).zip(&model.header().clients);
     for (client, _) in clients.filter(|(_, info)| info.is_program) {

@@ -41,7 +41,6 @@ use redrill_sim::checkers::{ClusterModel, Findings, LossGroup, StepWrites};
 use redrill_sim::scenario::Measure;
 use redrill_sim::trace::{Event, Operation, Outcome, Trace};
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, RunTimes, ms, since_ms};
 pub use crate::results::facts::Blame;
@@ -414,7 +413,7 @@ impl<'a> Tally<'a> {
 
 fn steps(history: &History<'_>, failovers: &[Failover]) -> Vec<StepMeasure> {
     let mut faults: Vec<_> = history.nodes.faults.sources.values().collect();
-    sort_by_key(&mut faults, |(fault, _)| fault.record);
+    faults.sort_by_key(|(fault, _)| fault.record);
     let steps = faults.into_iter().filter_map(|(fault, _)| {
         let step = fault.step()?;
         let caused = failovers

@@ -3,7 +3,6 @@
 use redrill_sim::checkers::Findings;
 use redrill_sim::weather::WeatherKind;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by;
 
 use super::stories::{self, Course, Log, Subject, Tale};
 use crate::history::{Cause, Fault, History, Length, Outage, State, Window};
@@ -129,7 +128,7 @@ pub(super) fn all(
         }
     }
     all.extend(of_clients);
-    sort_by(&mut all, |one, other| one.from_ms.total_cmp(&other.from_ms));
+    all.sort_by(|one, other| one.from_ms.total_cmp(&other.from_ms));
     (all, tales)
 }
 
@@ -146,7 +145,7 @@ fn of_clients(history: &History<'_>) -> Vec<ShardOutage> {
         }
     });
     let mut all: Vec<ShardOutage> = of_clients.collect();
-    sort_by(&mut all, |one, other| one.from_ms.total_cmp(&other.from_ms));
+    all.sort_by(|one, other| one.from_ms.total_cmp(&other.from_ms));
     all
 }
 

@@ -11,7 +11,6 @@ use redrill_sim::network::Port;
 use redrill_sim::trace::{Event, NodeNumber, PauseKind, ProcessChange, Record};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, NOTABLE_US, RunTimes, Span, ms};
 use crate::results::facts::{Aside, Trouble};
@@ -55,7 +54,7 @@ impl super::Measures {
 /// Hours of weather can have thousands, and each result of a sweep would contain them.
 pub(super) fn longest(mut all: Vec<Aside>) -> Vec<Aside> {
     const MOST: usize = 10;
-    sort_by_key(&mut all, |aside| {
+    all.sort_by_key(|aside| {
         let length_us = aside.span.length_us();
         (!aside.has_lost_clients(), length_us > 0, Reverse(length_us))
     });

@@ -11,7 +11,6 @@ use redrill_sim::contact::Pair;
 use redrill_sim::network::Port;
 use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome, Record};
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::{History, NOTABLE_US, Outage, RunTimes, Span};
 use crate::results::facts::{Access, Aside, Hurdle, Stranded, Trouble};
@@ -265,9 +264,7 @@ impl<'a> StrandedClients<'a> {
         let mut all: Vec<Failures> = all
             .filter(|it| it.count >= MIN_FAILURES && it.to_us - it.from_us >= NOTABLE_US)
             .collect();
-        sort_by_key(&mut all, |failures| {
-            (failures.hurdle, failures.is_lost(times), failures.from_us)
-        });
+        all.sort_by_key(|failures| (failures.hurdle, failures.is_lost(times), failures.from_us));
         let groups = all.chunk_by(|one, next| {
             (one.hurdle, one.is_lost(times)) == (next.hurdle, next.is_lost(times))
                 && next.from_us <= one.to_us
@@ -282,7 +279,7 @@ impl<'a> StrandedClients<'a> {
 /// Only clients that have failed with the same masters can share a sentence.
 fn by_side(group: &[Failures]) -> impl Iterator<Item = Vec<Failures>> {
     let mut group = group.to_vec();
-    sort_by_key(&mut group, |failures| failures.client);
+    group.sort_by_key(|failures| failures.client);
     let mut sides: BTreeMap<BTreeSet<NodeNumber>, Vec<Failures>> = BTreeMap::new();
     for own in group.chunk_by(|one, next| one.client == next.client) {
         let masters = own.iter().map(|failures| failures.master).collect();

@@ -12,7 +12,6 @@ use redrill_sim::scenario::subject::{Clients, Subject};
 use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic};
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use super::programs::{Exposure, OVERTAKEN};
 use super::{Measures, Value, count, own_figures};
@@ -226,9 +225,7 @@ impl Parts<'_> {
             };
             self.part(&alone)?.own_figures.clone()
         }));
-        sort_by_key(&mut all, |own| {
-            Reverse(own.standstill.map(|standstill| standstill.length.us))
-        });
+        all.sort_by_key(|own| Reverse(own.standstill.map(|standstill| standstill.length.us)));
         all
     }
 

@@ -7,7 +7,6 @@ use std::cmp::Reverse;
 use std::fmt;
 
 use redrill_sim::scenario::Measure;
-use tiny_sort::stable::sort_by_key;
 
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
@@ -108,7 +107,7 @@ impl RunSummary {
                 .map(|step| Issue::Step(step, self.number_of_step(step.step))),
         );
         issues.retain(|issue| issue.outcome() != DrillOutcome::Pass);
-        sort_by_key(&mut issues, |issue| issue.key());
+        issues.sort_by_key(|issue| issue.key());
         issues
     }
 

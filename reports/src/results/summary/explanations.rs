@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::Measure;
-use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, RunSummary};
 use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, programs};
@@ -94,7 +93,7 @@ impl Assessment<'_> {
         for run in &self.runs {
             lines.extend(lines_of(run).into_iter().map(|line| with_seed(run, line)));
         }
-        sort_by_key(&mut lines, |line| (line.topic, Reverse(line.weight)));
+        lines.sort_by_key(|line| (line.topic, Reverse(line.weight)));
         lines.dedup_by(|line, worse| has_many && line.topic == worse.topic);
         // Shards that suffered the same share one explanation.
         let mut said = BTreeSet::new();

@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use redrill_sim::scenario::{Expectation, Measure, Statistic, StepExpectation};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::{sort_by, sort_by_key};
 
 use super::{DrillOutcome, Invocation, Issue, RunSummary, Summary};
 use crate::results::expectations::{
@@ -35,9 +34,7 @@ pub(super) fn worst_first(
     runs: &[RunSummary],
 ) -> Vec<Failure> {
     let mut by_outage: Vec<&RunSummary> = runs.iter().collect();
-    sort_by(&mut by_outage, |one, other| {
-        longest_outage_ms(other).total_cmp(&longest_outage_ms(one))
-    });
+    by_outage.sort_by(|one, other| longest_outage_ms(other).total_cmp(&longest_outage_ms(one)));
     let mut failures = Vec::new();
     for run in by_outage {
         // The sentences have no time, so one that comes again says nothing new.
@@ -60,7 +57,7 @@ pub(super) fn worst_first(
         let missed = missed(limit, result, invocation, runs).into_iter();
         failures.extend(missed.map(|failure| (Issue::Limit(result).key(), failure)));
     }
-    sort_by_key(&mut failures, |(key, _)| *key);
+    failures.sort_by_key(|(key, _)| *key);
     failures.into_iter().map(|(_, failure)| failure).collect()
 }
 
@@ -137,9 +134,7 @@ fn missed(
         (alone.outcome == overall.outcome && alone.measured.is_some()).then_some((run, alone))
     });
     let mut alone: Vec<_> = alone.collect();
-    sort_by(&mut alone, |(_, one), (_, other)| {
-        distance(other).total_cmp(&distance(one))
-    });
+    alone.sort_by(|(_, one), (_, other)| distance(other).total_cmp(&distance(one)));
     let mut failures = Vec::new();
     let is_extreme = matches!(overall.statistic, Statistic::Min | Statistic::Max);
     if alone.is_empty() || (runs.len() > 1 && !is_extreme) {

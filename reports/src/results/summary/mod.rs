@@ -23,7 +23,6 @@ use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict
 use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
 use redrill_sim::trace::{Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 use crate::history::History;
 use crate::results::expectations::{
@@ -287,7 +286,7 @@ impl RunSummary {
         };
         let failing_clients = faultless::failures(trace, expected);
         let mut programs: Vec<_> = measures.programs.iter().collect();
-        sort_by_key(&mut programs, |program| program.rank());
+        programs.sort_by_key(|program| program.rank());
         let programs = programs.into_iter();
         let of_programs = Vec::from_iter(programs.clone().filter_map(|it| it.unknown.clone()));
         let of_clients = if failing_clients.is_some() || !of_programs.is_empty() {

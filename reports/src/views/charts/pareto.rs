@@ -1,7 +1,5 @@
 //! The Pareto front: the duration of failovers against the rate of false ones.
 
-use tiny_sort::stable::sort_by;
-
 use super::frame::{Dash, Frame, Key, Look};
 use super::line::{Point, ends, scale_of_times};
 use super::words::{facts, marked_values, measure, short_number, tick_time};
@@ -170,9 +168,7 @@ fn front_line(frame: &mut Frame, candidates: &[Candidate], scales: &Scales) {
         .filter(|it| it.on_front)
         .map(|it| it.position(scales))
         .collect();
-    sort_by(&mut at, |one, other| {
-        one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1))
-    });
+    at.sort_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
     let mut points: Vec<(f64, f64)> = Vec::new();
     for next in at {
         if let Some(last) = points.last().copied() {

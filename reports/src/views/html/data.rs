@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use maud::{Html, html};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
 use super::stage::Stage;
@@ -164,7 +163,7 @@ impl Data {
             .nodes()
             .map(|node| (node.number, node_data(model, node, &mut strings)))
             .collect();
-        sort_by_key(&mut nodes, |(number, _)| *number);
+        nodes.sort_by_key(|(number, _)| *number);
         let drawn = model.nodes_to_draw(model.run, ALL_NODES, SOME_NODES);
         let zones = model
             .zones_of(&drawn)

@@ -8,7 +8,6 @@ use maud::{Html, html};
 use redrill_node::LogLevel;
 use redrill_sim::trace::{Event, NodeNumber, Outcome};
 use serde_json::{Value, json};
-use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
 use crate::drawing::model::{EventLine, Model};
@@ -109,7 +108,7 @@ impl Observed {
             *errors.entry(error).or_insert(0) += count;
         }
         let mut errors: Vec<_> = errors.into_iter().collect();
-        sort_by_key(&mut errors, |(_, count)| Reverse(*count));
+        errors.sort_by_key(|(_, count)| Reverse(*count));
         html! {
             @if recent.is_empty() { li { "Something will fail. Press Play, watch the errors and the logs, and use the console if you must." } }
             @else { li { "In the last " (recent.len()) " s, " (counted(recent.iter().map(|second| second.ok).sum(), "command")) " succeeded." } }

@@ -6,7 +6,6 @@ use litemap::LiteMap;
 use maud::{Html, html};
 use redrill_sim::judge::programs::{Executed, Fate, fates};
 use redrill_sim::log::attempt::{End, Purpose};
-use tiny_sort::stable::sort_by_key;
 
 use super::RunReport;
 use super::sections::Column::{Number, Words};
@@ -51,7 +50,7 @@ pub(super) fn section(model: &Model, run: &RunReport<'_>) -> Html {
             .map(|it| ((it.first.sent_us, 0), row(it, model)))
             .chain(faults),
     );
-    sort_by_key(&mut all, |it| it.0);
+    all.sort_by_key(|it| it.0);
     html! {
         section aria-labelledby="programs" {
             h2 #programs { "Commands of programs" }
@@ -132,7 +131,7 @@ fn rows<'a>(fates: &'a [Fate<'a>], model: &Model) -> Vec<Row<'a>> {
             });
         }
     }
-    sort_by_key(&mut rows, |it| it.first.sent_us);
+    rows.sort_by_key(|it| it.first.sent_us);
     rows
 }
 

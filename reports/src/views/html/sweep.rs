@@ -2,7 +2,6 @@
 //! offline.
 
 use maud::{DOCTYPE, Html, html};
-use tiny_sort::stable::sort_by_key;
 
 use super::sections::{Column, table};
 use crate::drawing::font_faces;
@@ -20,7 +19,7 @@ pub(super) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; 
 pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str) -> String {
     let data = &sweep.data;
     let mut sections = sections(sweep, false);
-    sort_by_key(&mut sections, |section| section.role);
+    sections.sort_by_key(|section| section.role);
     let variants = [
         ("light wide", charts(sweep, references, Theme::LIGHT)),
         ("dark wide", charts(sweep, references, Theme::DARK)),

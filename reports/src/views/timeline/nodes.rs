@@ -1,7 +1,5 @@
 //! One row per node, grouped by zone.
 
-use tiny_sort::stable::sort_by_key;
-
 use super::axis::Axis;
 use super::{LEFT, MARGIN};
 use crate::drawing::labels::OccupiedAreas;
@@ -188,9 +186,7 @@ fn marks(
         sheet.mark((*x, middle), MARK, shape, colour);
     }
     let mut order: Vec<&(f64, Vec<&EventLine>)> = groups.iter().collect();
-    sort_by_key(&mut order, |(_, group)| {
-        group.iter().map(|event| rank(event.kind)).min()
-    });
+    order.sort_by_key(|(_, group)| group.iter().map(|event| rank(event.kind)).min());
     for (x, group) in order {
         let words = model.combined_labels(&most_important(group, 3));
         let important = model.combined_labels(&most_important(group, 1));

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use redrill::hunt::{Group, HuntReport, Hunted, Known, Reason};
 use redrill_reports::summary::DrillOutcome;
 use redrill_reports::text::{TERMINAL_WIDTH, counted, grouped, wrapped};
-use tiny_sort::stable::sort_by_key;
 
 use super::examples::{known_bugs, known_file, still_broken};
 use super::finding::Finding;
@@ -175,7 +174,7 @@ fn summary(report: &HuntReport, details: bool) -> String {
 /// The most frequent reasons why runs proved nothing.
 pub(super) fn main_reasons(hunted: &Hunted) -> impl Iterator<Item = &Reason> {
     let mut reasons: Vec<&Reason> = hunted.reasons.iter().collect();
-    sort_by_key(&mut reasons, |reason| Reverse(reason.runs));
+    reasons.sort_by_key(|reason| Reverse(reason.runs));
     reasons.into_iter().take(3)
 }
 

@@ -4,14 +4,13 @@ use std::cmp::Reverse;
 
 use redrill_operate::import::RealCluster;
 use redrill_reports::diagnostics::{Diagnostic, codes};
-use tiny_sort::stable::sort_by_key;
 
 pub(super) const ADDRESS: &str = "HOST";
 
 pub(super) fn hide(cluster: &RealCluster, diagnostics: &mut [Diagnostic]) {
     let mut hosts = cluster.hosts();
     // One address can be the start of another.
-    sort_by_key(&mut hosts, |host| Reverse(host.len()));
+    hosts.sort_by_key(|host| Reverse(host.len()));
     for diagnostic in diagnostics {
         // These quote the input.
         if diagnostic.code == codes::UNREAD_INPUT {

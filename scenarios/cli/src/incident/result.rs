@@ -6,7 +6,6 @@ use redrill_operate::Logged;
 use redrill_reports::diagnostics::{
     Answer, Diagnostic, RealNames, Screen, Section, View, WrittenFile, codes,
 };
-use tiny_sort::stable::sort_by_key;
 
 use redrill_node::NodeId;
 use redrill_operate::incident::{Incident, Prediction};
@@ -144,7 +143,7 @@ pub(super) fn show(
         }
     }
     if arguments.format != Format::Human {
-        sort_by_key(&mut found.for_json, |diagnostic| diagnostic.severity);
+        found.for_json.sort_by_key(|diagnostic| diagnostic.severity);
         let json = Json {
             schema_version: SCHEMA_VERSION,
             diagnostics: found

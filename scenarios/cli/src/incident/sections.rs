@@ -4,7 +4,6 @@ use redrill_operate::incident::{Evidence, Incident, Outage};
 use redrill_reports::diagnostics::{Block, Section};
 use redrill_reports::text::{counted, rough_time};
 use redrill_sim::words::list;
-use tiny_sort::stable::{sort_by, sort_by_key};
 
 /// If there were more outages, only the longest ones are listed.
 const MOST_LISTED: usize = 4;
@@ -19,10 +18,8 @@ pub(super) fn outages(all: &[Outage], chosen: Option<usize>, has_details: bool) 
         return Section::new("", []);
     }
     let mut longest: Vec<usize> = (0..all.len()).collect();
-    sort_by(&mut longest, |one, other| {
-        all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms)
-    });
-    sort_by_key(&mut longest, |index| Some(*index) != chosen);
+    longest.sort_by(|one, other| all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms));
+    longest.sort_by_key(|index| Some(*index) != chosen);
     longest.truncate(if has_details {
         MOST_LISTED_IN_DETAILS
     } else {

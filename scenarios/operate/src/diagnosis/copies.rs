@@ -3,7 +3,6 @@
 use redrill_reports::diagnostics::{CopyRow, Sentence, sentence};
 use redrill_reports::text::grouped;
 use redrill_sim::checkers::describe_slots;
-use tiny_sort::stable::sort_by_key;
 
 use crate::import::facts::copies::choice::Kept;
 use crate::import::facts::copies::{Content, Seen, Shard, ShardCopy};
@@ -15,7 +14,7 @@ const ID_DIGITS: usize = 6;
 pub(super) fn rows(imported: &Imported<'_>) -> Vec<CopyRow> {
     let mut rows = Vec::new();
     let mut shards: Vec<&Shard> = imported.shards_at_stake().iter().collect();
-    sort_by_key(&mut shards, |shard| shard.master);
+    shards.sort_by_key(|shard| shard.master);
     for shard in shards {
         let kept = shard.kept();
         let each = shard.copies.iter();

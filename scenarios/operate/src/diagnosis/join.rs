@@ -1,7 +1,6 @@
 //! Joins diagnostics that have one cause. An import and a rehearsal each notice a dead node, and people should read it once.
 
 use redrill_reports::diagnostics::{Code, Diagnostic, Severity, codes, sentence};
-use tiny_sort::stable::sort_by_key;
 
 /// The outages of which silent nodes and broken links are a part.
 const OF_LOST_NODES: [Code; 5] = [
@@ -16,7 +15,7 @@ const OF_LOST_NODES: [Code; 5] = [
 #[must_use]
 pub fn join(mut all: Vec<Diagnostic>) -> Vec<Diagnostic> {
     // Keys that only a replica has can be gone within seconds.
-    sort_by_key(&mut all, |diagnostic| {
+    all.sort_by_key(|diagnostic| {
         (
             diagnostic.severity,
             ![codes::REPLICA_HAS_MORE_KEYS, codes::OLDER_THAN_REPLICA].contains(&diagnostic.code),

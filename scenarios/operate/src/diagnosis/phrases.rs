@@ -3,7 +3,6 @@
 use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Sentence, Severity, sentence};
 use redrill_reports::summary::command_line;
-use tiny_sort::stable::sort_by_key;
 
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::read::node_line;
@@ -60,7 +59,7 @@ impl RealCluster {
             .iter()
             .filter(|node| !node.flags.intersects(flags))
             .collect();
-        sort_by_key(&mut running, |node| !node.flags.contains(NodeFlags::MYSELF));
+        running.sort_by_key(|node| !node.flags.contains(NodeFlags::MYSELF));
         let listed = || running.into_iter().find_map(node_line::reachable);
         self.asked
             .clone()

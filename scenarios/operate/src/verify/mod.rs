@@ -15,7 +15,6 @@ use redrill_sim::RunError;
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::Unit;
 use serde::Serialize;
-use tiny_sort::stable::sort_by;
 
 pub use random::{Differing, Verifier};
 use samples::Samples;
@@ -101,9 +100,7 @@ impl Comparison {
     pub fn differences(&self) -> Vec<&Row> {
         let mut rows: Vec<&Row> = self.rows.iter().filter(|row| row.differs).collect();
         let p_value = |row: &Row| row.p_value.unwrap_or(1.0);
-        sort_by(&mut rows, |one, other| {
-            p_value(one).total_cmp(&p_value(other))
-        });
+        rows.sort_by(|one, other| p_value(one).total_cmp(&p_value(other)));
         rows
     }
 

@@ -2,7 +2,6 @@
 
 use redrill_reports::rehearsal::{Effect, Stop};
 use redrill_reports::remedies::Harm;
-use tiny_sort::stable::sort_by_key;
 
 use super::bench::{Bench, effect};
 use super::drills::drill;
@@ -86,7 +85,7 @@ impl<'a> Prices<'a> {
             })
         });
         let mut worse: Vec<_> = worse.collect();
-        sort_by_key(&mut worse, |(is_mild, _)| *is_mild);
+        worse.sort_by_key(|(is_mild, _)| *is_mild);
         let (others, losses): (Vec<_>, Vec<_>) = worse
             .into_iter()
             .partition(|((loses_no_more, ..), _)| *loses_no_more);

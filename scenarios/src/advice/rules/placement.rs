@@ -5,7 +5,6 @@
 //! nothing of what a cluster does by itself. The runs decide.
 
 use redrill_sim::judge::cluster_state::Quorum;
-use tiny_sort::stable::sort_by_key;
 
 use super::moves::{self, Mover, Seat};
 use crate::advice::change::step::Fact;
@@ -267,9 +266,7 @@ impl Search {
                     seat != self.nodes[*node].first || seat.shard.is_none_or(|it| is_weak[it])
                 };
                 let mut nodes = Vec::from_iter((0..self.nodes.len()).filter(matters));
-                sort_by_key(&mut nodes, |it| {
-                    self.begins_with_replicas && self.seats[*it].is_master
-                });
+                nodes.sort_by_key(|it| self.begins_with_replicas && self.seats[*it].is_master);
                 let moved = nodes
                     .into_iter()
                     .filter(|it| self.move_node(*it, with_hints));

@@ -2,7 +2,6 @@
 
 use redrill_node::{Config, quoted};
 use redrill_reports::rehearsal::{Effect, Loss};
-use tiny_sort::stable::sort_by_key;
 
 use super::configure::{set, set_masterauth};
 use super::trade_offs::MIGRATION_CAUTION;
@@ -21,7 +20,7 @@ pub const OF_MIGRATION: [Rule; 1] = [allow_migration];
 /// The nodes that run, replicas first: they can pause for a fork without harm.
 fn running(layout: &Layout) -> Vec<usize> {
     let mut nodes = layout.running();
-    sort_by_key(&mut nodes, |it| layout.nodes()[*it].replica_of.is_none());
+    nodes.sort_by_key(|it| layout.nodes()[*it].replica_of.is_none());
     nodes
 }
 

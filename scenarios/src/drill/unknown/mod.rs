@@ -6,8 +6,6 @@
 mod catalogue;
 pub mod logins;
 
-use tiny_sort::stable::sort_by_key;
-
 use super::diagnostic::{Diagnostics, Draft};
 use super::source::Span;
 use super::tree::{Node, Table, Value};
@@ -130,7 +128,7 @@ impl Search<'_> {
                 .add(error.help("list them: \"unknown: FIRST or SECOND\""));
         }
         let rank = |value: &String| fact.values.iter().position(|(listed, _)| listed == value);
-        sort_by_key(&mut values, |value| rank(value).unwrap_or(usize::MAX));
+        values.sort_by_key(|value| rank(value).unwrap_or(usize::MAX));
         Some(Unknown {
             fact,
             values,

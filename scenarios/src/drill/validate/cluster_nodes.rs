@@ -5,7 +5,6 @@ use std::net::{IpAddr, SocketAddr};
 use redrill_node::{Engine, NodeId, SLOT_COUNT, SlotRange};
 use redrill_sim::scenario::NodeSpec;
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::Checker;
 use super::cluster::{LAST_PORT, zones};
@@ -366,7 +365,7 @@ fn report_slots(drafts: &[NodeDraft<'_>], checker: &mut Checker<'_, '_>) -> Opti
     let mut ranges: Vec<(SlotRange, Span)> = (drafts.iter())
         .flat_map(|draft| draft.slots.iter().copied())
         .collect();
-    sort_by_key(&mut ranges, |(range, _)| *range);
+    ranges.sort_by_key(|(range, _)| *range);
     let mut next = 0_usize;
     let mut before: Option<Span> = None;
     let mut gap: Option<SlotRange> = None;

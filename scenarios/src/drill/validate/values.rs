@@ -6,7 +6,6 @@ use redrill_node::{Config, Engine, SlotRange};
 use redrill_sim::fault::syntax::{self, Key, Type, Values};
 use redrill_sim::operator::Placeholder;
 use redrill_sim::scenario::Selector;
-use tiny_sort::stable::sort_by_key;
 
 use super::Checker;
 use super::cluster_nodes::slot_ranges;
@@ -289,7 +288,7 @@ impl KeyReader<'_> {
         }
         let ranges = slot_ranges(&slots, checker);
         let mut sorted = ranges.clone();
-        sort_by_key(&mut sorted, |(range, _)| *range);
+        sorted.sort_by_key(|(range, _)| *range);
         if let Some(pair) = sorted
             .windows(2)
             .find(|pair| pair[1].0.first <= pair[0].0.last)

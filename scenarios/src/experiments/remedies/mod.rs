@@ -22,7 +22,6 @@ use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
 use redrill_reports::tuning::pause_cost;
 use redrill_sim::RunError;
-use tiny_sort::stable::sort_by;
 
 use self::neighbours::{Finding, Neighbours};
 use self::runs::{NoAnswer, run_all};
@@ -261,7 +260,7 @@ impl Search<'_> {
                 None => best.push(variant),
             }
         }
-        sort_by(&mut best, |one, other| score(other).total_cmp(&score(one)));
+        best.sort_by(|one, other| score(other).total_cmp(&score(one)));
         best
     }
 

@@ -1,7 +1,6 @@
 //! The overrides that make the faults of a drill shorter or longer.
 
 use redrill_sim::fault::syntax::{Lasts, Syntax};
-use tiny_sort::stable::sort_by_key;
 use toml::Value;
 
 use crate::advice::change::durations::seconds;
@@ -31,7 +30,7 @@ pub(super) fn scaled(drill: &Drill, scale: fn(u64) -> u64) -> Option<Vec<String>
     let steps = drill.written_steps();
     let duration_us = drill.scenario().duration_us;
     let mut order = Vec::from_iter(0..steps.len());
-    sort_by_key(&mut order, |index| time_us(&steps[*index], "at"));
+    order.sort_by_key(|index| time_us(&steps[*index], "at"));
     let (mut set, mut delays) = (Vec::new(), Delays::default());
     for index in order {
         let step = &steps[index];

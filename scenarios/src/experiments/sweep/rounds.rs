@@ -12,7 +12,6 @@
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
-use tiny_sort::stable::sort_by;
 
 use redrill_reports::summary::RunSummary;
 use redrill_reports::sweep::{Goal, GoalStatistic, Judgement, Sweep as SweepResult};
@@ -172,9 +171,7 @@ fn open(sweep: &SweepResult, counts: &[Count], budget: Budget) -> Vec<(usize, Co
         .filter(matters)
         .filter_map(|index| Some((index, more(sweep, index, counts[index], budget)?)))
         .collect();
-    sort_by(&mut open, |(one, _), (other, _)| {
-        cost(*one).total_cmp(&cost(*other))
-    });
+    open.sort_by(|(one, _), (other, _)| cost(*one).total_cmp(&cost(*other)));
     open.truncate(counts.len().div_ceil(SHARE));
     open
 }

@@ -8,7 +8,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use redrill_reports::search::Trial;
-use tiny_sort::stable::sort_by_key;
 
 use super::{Bench, Halt, Key, Scale};
 
@@ -96,7 +95,7 @@ impl Bench<'_> {
             let differing = levels.windows(2).filter(|pair| pair[0].1 != pair[1].1);
             let mut gaps: Vec<[usize; 2]> = differing.map(|pair| [pair[0].0, pair[1].0]).collect();
             gaps.retain(|[low, high]| high - low > 1);
-            sort_by_key(&mut gaps, |[low, high]| Reverse(high - low));
+            gaps.sort_by_key(|[low, high]| Reverse(high - low));
             gaps.truncate(MOST_VALUES.saturating_sub(chosen.len()));
             if gaps.is_empty() {
                 if self.scouts() != self.seeds.all {

@@ -9,7 +9,6 @@ use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::subject::Clients;
-use tiny_sort::stable::sort_by_key;
 
 use super::found::{line, quoted};
 use super::{ProgramHunt, Tactic, open_slot, programs_of};
@@ -48,7 +47,7 @@ impl ProgramHunt {
     #[must_use]
     pub fn failures(&self, case: &Case, run: &RunSummary) -> Vec<ProgramFailure> {
         let mut programs: Vec<&ProgramResult> = programs_of(run).collect();
-        sort_by_key(&mut programs, |program| program.rank());
+        programs.sort_by_key(|program| program.rank());
         let drill = LazyCell::new(|| self.drill_of(case, Path::new("drill.toml")).ok());
         let failed = programs
             .into_iter()

@@ -6,8 +6,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tiny_sort::stable::sort_by_key;
-
 use super::kinds::Kind;
 use super::moments::{Moment, Moments};
 
@@ -46,7 +44,7 @@ impl<'a> Targets<'a> {
     pub(super) fn of_round(&self, round: u64, prefers_subscriptions: bool) -> Option<Target<'a>> {
         let mut all = self.all.clone();
         if prefers_subscriptions {
-            sort_by_key(&mut all, |target| !target.kind.is_subscription());
+            all.sort_by_key(|target| !target.kind.is_subscription());
         }
         Some(all[round.checked_rem(all.len() as u64)? as usize])
     }

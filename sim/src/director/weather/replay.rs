@@ -1,7 +1,6 @@
 //! Which parts of recorded weather a run replays, and when.
 
 use litemap::LiteMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::{LinkEnd, RecordedLink, Replay, Weather, WeatherAction, WeatherFault};
 use crate::machine::rng::{Purpose, Streams};
@@ -76,7 +75,7 @@ impl Weather {
 
     /// A host that loses all its links at once has one fault. Otherwise its failover would count once per link.
     fn worst_of_simultaneous(&self, mut faults: Vec<WeatherFault>) -> Vec<WeatherFault> {
-        sort_by_key(&mut faults, |fault| fault.at_us);
+        faults.sort_by_key(|fault| fault.at_us);
         faults.dedup_by(|next, kept| {
             let is_same = next.at_us <= kept.at_us + kept.lasts_us.min(ONE_OUTAGE_US);
             if is_same && (self.loss(next), next.lasts_us) > (self.loss(kept), kept.lasts_us) {

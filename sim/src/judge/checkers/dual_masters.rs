@@ -5,7 +5,6 @@
 //! config epochs. But this is the time in which writes can be lost, so reports show it.
 
 use redrill_node::{Fact, SlotRange};
-use tiny_sort::stable::sort_by_key;
 
 use super::cluster_model::{ClusterModel, Process};
 use super::served_slots::ServedSlots;
@@ -79,7 +78,7 @@ impl DualMasterTracker {
 
     pub(super) fn finish(mut self, at_us: u64) -> Vec<DualMaster> {
         self.end(at_us);
-        sort_by_key(&mut self.ended, |dual| (dual.from_us, dual.nodes));
+        self.ended.sort_by_key(|dual| (dual.from_us, dual.nodes));
         self.ended
     }
 

@@ -78,7 +78,6 @@ mod write_pauses;
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 pub use checks::{Check, NotChecked};
 pub use cluster_model::ClusterModel;
@@ -295,8 +294,8 @@ pub fn check(trace: &Trace) -> Findings {
             findings.unknown(Some(it.code), it.at_us, &it.evidence, words);
         }
     }
-    sort_by_key(&mut findings.violations, |violation| violation.at_us);
-    sort_by_key(&mut findings.unknowns, |unknown| unknown.at_us);
+    findings.violations.sort_by_key(|violation| violation.at_us);
+    findings.unknowns.sort_by_key(|unknown| unknown.at_us);
     let of_violations = findings
         .violations
         .iter()

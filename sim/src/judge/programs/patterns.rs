@@ -10,7 +10,6 @@ use std::fmt;
 
 use litemap::LiteMap;
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use crate::log::attempt::{Attempt, Purpose, constant_part};
 use crate::log::trace::{Event, Phase, Record};
@@ -119,7 +118,7 @@ fn vocabulary_of(family: &[Pattern<'_>]) -> Vocabulary {
     let mut positions: Vec<_> = (1..PARTS)
         .filter_map(|position| Some((position, few(family.iter().map(|whole| whole.0[position]))?)))
         .collect();
-    sort_by_key(&mut positions, |(_, parts)| parts.len());
+    positions.sort_by_key(|(_, parts)| parts.len());
     let mut vocabulary = Vocabulary::default();
     for (position, mut parts) in positions {
         if position != QUALIFIER {

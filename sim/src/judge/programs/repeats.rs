@@ -7,8 +7,6 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use tiny_sort::stable::sort_by_key;
-
 use super::fates::LATE_US;
 use super::{Executed, Fate};
 use crate::judge::checkers::survivors::{ExecutionId, survivors};
@@ -92,7 +90,7 @@ pub fn repeats<'a>(trace: &Trace, fates: &[&'a Fate<'a>]) -> Vec<Repeat<'a>> {
             }));
         }
     }
-    sort_by_key(&mut found, |repeat| (repeat.doubt, repeat.first.sent_us));
+    found.sort_by_key(|repeat| (repeat.doubt, repeat.first.sent_us));
     found
 }
 

@@ -2,7 +2,6 @@
 
 use litemap::LiteMap;
 use redrill_node::SlotRange;
-use tiny_sort::stable::sort_by_key;
 
 use super::rhythm::Rhythm;
 use crate::log::attempt::{Attempt, End};
@@ -50,7 +49,7 @@ impl Routes {
             slots.iter().map(move |range| (*range, node))
         };
         let mut shards = Vec::from_iter(nodes.zip(0..).flat_map(of_node));
-        sort_by_key(&mut shards, |it| it.0.first);
+        shards.sort_by_key(|it| it.0.first);
         let routes = LiteMap::new();
         Self { shards, routes }
     }

@@ -6,7 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::rhythm::{JITTER_US, Rhythm};
 use super::{Pattern, Patterns, Routes};
@@ -234,9 +233,7 @@ impl<'a> AllSeries<'a> {
         // The log has room for one comparison in each command, and its shard says more.
         let mut commands = BTreeSet::new();
         stops.retain(|stop| commands.insert(stop.last.index));
-        sort_by_key(&mut stops, |stop| {
-            (stop.symptom, stop.failure.is_none(), stop.since_us)
-        });
+        stops.sort_by_key(|stop| (stop.symptom, stop.failure.is_none(), stop.since_us));
         stops
     }
 

@@ -6,8 +6,6 @@
 use std::fs::File;
 use std::ops::Range;
 
-use tiny_sort::stable::sort_by_key;
-
 use super::binary::number;
 
 /// GCC has an array for each function (`--coverage`).
@@ -44,7 +42,7 @@ pub(super) fn in_program(file: &[u8]) -> Option<Vec<Range<u64>>> {
             Some(offset..offset.checked_add(number(symbol, 16, 8)?)?)
         });
     let mut counters = Vec::from_iter(counters);
-    sort_by_key(&mut counters, |it| it.start);
+    counters.sort_by_key(|it| it.start);
     Some(counters)
 }
 

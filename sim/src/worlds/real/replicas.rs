@@ -4,7 +4,6 @@
 //! Servers do not replicate idle times and the counters of reads and deliveries exactly, so these are not compared.
 
 use redrill_node::{Reply, Word};
-use tiny_sort::stable::sort_by_key;
 
 use super::RealWorld;
 use super::views::field;
@@ -39,9 +38,7 @@ impl RealWorld<'_> {
         let pair = Pair { master, replica };
         let mut keys = self.list(master, &["KEYS", "*"])?;
         // The keys of the workload are many, and all alike.
-        sort_by_key(&mut keys, |key| {
-            (!key.starts_with(SPARE_KEYS.as_bytes()), key.clone())
-        });
+        keys.sort_by_key(|key| (!key.starts_with(SPARE_KEYS.as_bytes()), key.clone()));
         keys.truncate(MOST_KEYS);
         self.question(replica, &["READONLY"])?;
         let found = self.first_difference(pair, &keys);

@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{LossCause, Verdict};
 use redrill_sim::scenario::{Measure, Unit};
-use tiny_sort::stable::sort_by_key;
 
 use self::figures::Figures;
 use super::compare::{self, BetterOrWorse};
@@ -701,7 +700,7 @@ impl<'a> Page<'a> {
             }
         }
         let mut reasons: Vec<_> = reasons.into_iter().collect();
-        sort_by_key(&mut reasons, |(_, (count, _))| std::cmp::Reverse(*count));
+        reasons.sort_by_key(|(_, (count, _))| std::cmp::Reverse(*count));
         let lines = reasons
             .iter()
             .take(MAX_REASONS)

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use redrill_node::SlotSet;
 use redrill_sim::trace::NodeNumber;
-use tiny_sort::stable::sort_by_key;
 
 use super::course::Course;
 use crate::history::{History, Outage};
@@ -25,7 +24,7 @@ pub(crate) fn groups<'a>(history: &'a History<'a>, courses: &'a [Course<'a>]) ->
             is_alike && shards.insert(courses[other].outage.shard)
         });
         let mut alike: Vec<usize> = alike.collect();
-        sort_by_key(&mut alike, |other| courses[*other].outage.shard);
+        alike.sort_by_key(|other| courses[*other].outage.shard);
         for other in &alike {
             is_told[*other] = true;
         }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::trace::NodeNumber;
-use tiny_sort::stable::sort_by;
 
 use super::{Because, StoryEventKind as Kind};
 use crate::results::facts::StoryFact;
@@ -89,7 +88,7 @@ impl Moment {
 
 /// In order, with each fact once, and short.
 pub(crate) fn arranged(mut all: Vec<Moment>) -> Vec<Moment> {
-    sort_by(&mut all, |one, other| {
+    all.sort_by(|one, other| {
         let by_time = one.at_ms.total_cmp(&other.at_ms);
         by_time.then(one.rank().cmp(&other.rank()))
     });

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use redrill_node::{Fact, KeyspaceChange};
 use redrill_sim::checkers::{LossCause, LostWrite};
 use redrill_sim::trace::{Event, FaultKind, NodeNumber, PauseKind, ProcessChange};
-use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
 use super::{Because, Log, Moment, StoryEventKind as Kind, Subject, Tale, replicas};
@@ -59,7 +58,7 @@ impl<'a> Loss<'a> {
             loss.count += 1;
         }
         let mut all: Vec<Self> = groups.into_values().collect();
-        sort_by_key(&mut all, |loss| Reverse(loss.count));
+        all.sort_by_key(|loss| Reverse(loss.count));
         all
     }
 

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use redrill_node::Fact;
 use redrill_sim::checkers::{Findings, Violation};
 use redrill_sim::trace::{Event, FaultEvent, NodeNumber, ProcessChange, Trace};
-use tiny_sort::stable::sort_by_key;
 
 use super::log::node_of;
 use super::{Log, Moment, Story, StoryEventKind as Kind, Subject, Tale};
@@ -112,9 +111,7 @@ impl<'t> Scene<'t> {
             .filter_map(|index| change(log, index))
             .filter(|moment| moment.at_ms >= 0.0)
             .collect();
-        sort_by_key(&mut changes, |moment| {
-            (moment.kind == Kind::Promotion, moment.record)
-        });
+        changes.sort_by_key(|moment| (moment.kind == Kind::Promotion, moment.record));
         moments.extend(changes.into_iter().rev().take(MOST_EVENTS - moments.len()));
         let fact = StoryFact::Cluster(ClusterFact::Violation(violation.code));
         moments.push(log.moment(self.end, Kind::Violation, &violation.nodes, fact));

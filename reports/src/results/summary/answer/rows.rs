@@ -3,7 +3,6 @@
 use litemap::LiteMap;
 use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::trace::NodeNumber;
-use tiny_sort::stable::sort_by_key;
 
 use super::{Asker, Assessment, Episode, Label, Row, Shown, lead};
 use crate::history::Cause;
@@ -81,7 +80,7 @@ impl Shown<'_> {
     /// The answer begins with the first failure of the user's code.
     fn further_errors(self) -> Vec<Said> {
         let mut all: Vec<_> = self.measures.programs.iter().collect();
-        sort_by_key(&mut all, |program| program.rank());
+        all.sort_by_key(|program| program.rank());
         let is_first_told = self.summary.unmeasured_error().is_none() && !self.has_stuck_program();
         let problems = all
             .into_iter()

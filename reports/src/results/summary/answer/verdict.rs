@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::{Measure, Statistic};
-use tiny_sort::stable::sort_by_key;
 
 use super::{Assessment, Shown};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
@@ -31,7 +30,7 @@ impl Assessment<'_> {
         if self.outcome() > DrillOutcome::Inconclusive {
             issues.retain(|issue| !matches!(issue, Issue::NotJudged(_)));
         }
-        sort_by_key(&mut issues, |issue| issue.key());
+        issues.sort_by_key(|issue| issue.key());
         // Several limits can share a line.
         issues.dedup_by(|next, last| next.key() == last.key() && !matches!(next, Issue::Limit(_)));
         let mut all: Vec<Said> = Vec::new();

@@ -3,7 +3,6 @@
 use std::cmp::Ordering;
 
 use redrill_sim::scenario::Measure;
-use tiny_sort::stable::sort_by;
 
 use super::super::frame::{Dash, Frame};
 use super::super::line::{Line, Point, XAxis, ends, scale_of_times};
@@ -38,7 +37,7 @@ impl Panel<'_> {
         }
         // Place the names from top to bottom, so that names that must move keep their order.
         let mut lines: Vec<&Line> = self.lines.iter().filter(|it| !it.name.is_empty()).collect();
-        sort_by(&mut lines, |one, other| {
+        lines.sort_by(|one, other| {
             other
                 .last()
                 .partial_cmp(&one.last())

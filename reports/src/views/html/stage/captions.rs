@@ -1,7 +1,6 @@
 //! The one sentence below the picture: what has happened last, in the words of the stories.
 
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use crate::drawing::model::Model;
 use crate::history::{History, NOTABLE_US};
@@ -67,7 +66,7 @@ pub(super) fn all(
     }
     all.extend(waits(history, &all));
     all.insert(0, opening(model));
-    sort_by_key(&mut all, |caption| caption.us);
+    all.sort_by_key(|caption| caption.us);
     all
 }
 

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 use litemap::LiteMap;
 use redrill_sim::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use super::seats::Seats;
 use crate::history::{History, NOTABLE_US, Span};
@@ -114,7 +113,7 @@ impl Flows {
                 return Self::default();
             }
         }
-        sort_by_key(&mut changes, |change| change.us);
+        changes.sort_by_key(|change| change.us);
         Self(changes)
     }
 

@@ -9,7 +9,6 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::checkers::cluster_model::{NodeModel, Process};
 use redrill_sim::trace::{Event, NodeNumber, Phase, Record, Trace};
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use crate::drawing::model::{Model, Problem};
 
@@ -222,7 +221,7 @@ fn cut_off(timeline: &Model) -> Vec<(u64, NodeNumber, bool)> {
             changes.push((isolated.span.to_us, node.number, false));
         }
     }
-    sort_by_key(&mut changes, |(at_us, ..)| *at_us);
+    changes.sort_by_key(|(at_us, ..)| *at_us);
     changes
 }
 

@@ -9,7 +9,6 @@ use redrill_sim::contact::{BusContact, Pair};
 use redrill_sim::trace::{Evidence, Header, NodeNumber, Record};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 use super::notes::{Note, Notes, Topic};
 use crate::results::words::list;
@@ -96,7 +95,7 @@ impl Network {
         }
         let votes =
             |node: &&NodeNumber| model.node(**node).is_some_and(|now| now.view.votes(**node));
-        sort_by_key(&mut sides, |side| {
+        sides.sort_by_key(|side| {
             Reverse((side.nodes.iter().filter(votes).count(), side.nodes.len()))
         });
         let mut alone = Side::default();

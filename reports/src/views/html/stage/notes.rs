@@ -3,7 +3,6 @@
 use litemap::LiteMap;
 use redrill_sim::trace::NodeNumber;
 use serde::Serialize;
-use tiny_sort::stable::sort_by_key;
 
 /// A card has at most one note of each topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -104,7 +103,7 @@ impl Notes {
         for pile in piles {
             pile.of = largest;
         }
-        sort_by_key(&mut self.changes, |(at_us, ..)| *at_us);
+        self.changes.sort_by_key(|(at_us, ..)| *at_us);
         self.changes
     }
 }

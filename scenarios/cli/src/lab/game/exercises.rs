@@ -3,7 +3,6 @@
 use redrill::Drill;
 use redrill_sim::scenario::Cluster;
 use redrill_sim::succession::quorum;
-use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -120,7 +119,7 @@ impl Exercise {
         let draw =
             |purpose: &str, seed: usize| xxh3_64_with_seed(purpose.as_bytes(), seed as u64) as u32;
         let mut kinds = KINDS.each_ref();
-        sort_by_key(&mut kinds, |kind| draw(kind.title, index / KINDS.len()));
+        kinds.sort_by_key(|kind| draw(kind.title, index / KINDS.len()));
         let kind = kinds[index % KINDS.len()];
         let scenario = drill.scenario();
         let masters = victims(&scenario.cluster, draw("victim", index) as usize)?;

@@ -6,7 +6,6 @@ use redrill_reports::advice::check_command;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Severity, sentence};
 use redrill_reports::rehearsal::limits::Judged;
 use redrill_reports::rehearsal::{Effect, Rehearsal, Rehearsed};
-use tiny_sort::stable::sort_by_key;
 
 use super::plan::{Accepted, Aim};
 use super::{Options, PLAN_SCRIPT, unknowns};
@@ -61,7 +60,7 @@ impl Findings<'_> {
         found.extend(rehearsal.questions(|fact| {
             unknowns::ask_running_nodes(self.layout, fact).filter(|_| !self.options.has_asked_nodes)
         }));
-        sort_by_key(&mut found, |diagnostic| diagnostic.severity);
+        found.sort_by_key(|diagnostic| diagnostic.severity);
         rehearsal.diagnostics = found;
         if let Some(plan) = &mut rehearsal.plan {
             plan.check_command = Some(self.check_command());

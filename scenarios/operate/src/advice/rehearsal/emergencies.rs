@@ -5,7 +5,6 @@ use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::{Emergency, Stop};
 use redrill_reports::text::rough_time;
 use redrill_sim::RunError;
-use tiny_sort::stable::sort_by_key;
 
 use super::not_simulated;
 use crate::advice::repair::of_run::{NONE_FOUND, Patient};
@@ -34,9 +33,7 @@ pub(super) fn emergencies(bench: Bench<'_>, layout: &Layout, results: &[Tested])
         | Subject::AllPods => it.effect.stop.stays_down(),
     };
     let mut down = Vec::from_iter(results.iter().filter(has_way_out));
-    sort_by_key(&mut down, |it| {
-        !matches!(it.failure.subject(), Subject::Place(_))
-    });
+    down.sort_by_key(|it| !matches!(it.failure.subject(), Subject::Place(_)));
     down.truncate(MOST_EMERGENCIES);
     let found = bench.runner.finished("trying repairs", &down, |tested| {
         Ok::<_, RunError>(emergency(layout, tested))

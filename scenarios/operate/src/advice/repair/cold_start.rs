@@ -5,7 +5,6 @@
 
 use indexmap::IndexSet;
 use redrill_reports::diagnostics::NextStep;
-use tiny_sort::stable::sort_by_key;
 
 use super::chosen::{self, Chosen};
 use crate::advice::rules::restore::Appendonly;
@@ -53,9 +52,7 @@ pub(super) fn steps(imported: &Imported<'_>, chosen: &Chosen<'_>) -> Option<Vec<
     chores.extend(Chore::of(Kind::SaveFiles, names));
     let file_of = |copy| imported.file_to_load(copy);
     let mut in_turn: Vec<_> = chosen.heirs().collect();
-    sort_by_key(&mut in_turn, |copy| {
-        Appendonly::turn(chosen::appendonly(imported, copy), file_of(copy))
-    });
+    in_turn.sort_by_key(|copy| Appendonly::turn(chosen::appendonly(imported, copy), file_of(copy)));
     let files: IndexSet<_> = in_turn.into_iter().map(file_of).collect();
     for file in files {
         let heirs = chosen.heirs().filter(|copy| file_of(copy) == file);

@@ -10,7 +10,6 @@ use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::checkers::describe_slots;
 use redrill_sim::judge::cluster_state::State;
 use redrill_sim::state::NodeState;
-use tiny_sort::stable::sort_by_key;
 
 use super::dead_ends::Situation;
 use super::restore::{Heir, Restore};
@@ -58,7 +57,7 @@ impl Situation<'_> {
             let mut replicas: Vec<_> = members
                 .filter(|(_, node)| node.replica_of == Some(master))
                 .collect();
-            sort_by_key(&mut replicas, |(replica, node)| {
+            replicas.sort_by_key(|(replica, node)| {
                 let condition = self.layout.troubles[usize::from(*replica)].condition;
                 (condition, !node.may_stand)
             });

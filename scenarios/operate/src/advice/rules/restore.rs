@@ -5,7 +5,6 @@
 
 use indexmap::IndexSet;
 use redrill_reports::diagnostics::{Sentence, sentence};
-use tiny_sort::stable::sort_by_key;
 
 use super::promotions::rejoin;
 use super::returns::start_and_meet;
@@ -140,9 +139,7 @@ fn started(restores: &[Restore]) -> impl Iterator<Item = (&Restore, &Heir, &Work
 pub(crate) fn beginning(layout: &Layout, restores: &[Restore]) -> Change {
     let (moved, mut down): (Vec<_>, Vec<_>) =
         started(restores).partition(|(_, _, work)| **work == Work::Find);
-    sort_by_key(&mut down, |(_, heir, work)| {
-        Appendonly::turn(heir.appendonly, work.file())
-    });
+    down.sort_by_key(|(_, heir, work)| Appendonly::turn(heir.appendonly, work.file()));
     let mut change = Change::default();
     change.on_each(rivals(layout, restores), [bar("yes")]);
     for (node, position) in restores.iter().flat_map(|restore| &restore.contained) {

@@ -25,7 +25,6 @@ use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
 use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
 use redrill_sim::{RunError, in_parallel};
 use rustc_hash::FxHashSet;
-use tiny_sort::stable::sort_by_key;
 
 use crate::advice::script::shell::Shell;
 use commands::{Action, code};
@@ -181,7 +180,7 @@ fn moments_of(scenario: &Scenario, trace: &Trace) -> Vec<Moment> {
         }));
     }
     moments.extend(deletions::moments(scenario, &trace.records, began_us));
-    sort_by_key(&mut moments, |it| it.at_us);
+    moments.sort_by_key(|it| it.at_us);
     moments
 }
 

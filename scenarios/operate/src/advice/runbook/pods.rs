@@ -3,7 +3,6 @@
 use indexmap::IndexMap;
 use redrill_sim::scenario::deployment::Supervisor;
 use redrill_sim::scenario::{NodeChange, Scenario, Selector};
-use tiny_sort::stable::sort_by_key;
 
 use super::commands::code;
 use crate::advice::script::kubectl;
@@ -106,7 +105,7 @@ pub(super) fn drain(
                 .flatten()
                 .ok_or(*node)
         };
-        sort_by_key(&mut nodes, host);
+        nodes.sort_by_key(host);
         nodes.dedup_by_key(|it| host(it));
         for ((set, pod), number) in nodes.iter().filter_map(|it| shell.pod(*it)).zip(1..) {
             lines.push(format!(

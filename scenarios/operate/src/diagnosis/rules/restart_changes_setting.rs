@@ -5,7 +5,6 @@
 
 use redrill_reports::diagnostics::{Diagnostic, Sentence, Severity, codes, sentence};
 use redrill_sim::scenario::passwords;
-use tiny_sort::stable::sort_by_key;
 
 use crate::diagnosis::cluster::Cluster;
 use redrill::drill::Difference;
@@ -22,9 +21,7 @@ pub(crate) const REMEDY: &str =
 /// The most dangerous comes first, and so gets the blame for lost data.
 pub(crate) fn find(cluster: &Cluster<'_>) -> Vec<Diagnostic> {
     let mut changes: Vec<_> = cluster.changes.iter().collect();
-    sort_by_key(&mut changes, |change| {
-        DANGEROUS.map(|directive| directive != change.directive)
-    });
+    changes.sort_by_key(|change| DANGEROUS.map(|directive| directive != change.directive));
     changes
         .into_iter()
         .map(|change| of_restart(cluster, change))

@@ -7,7 +7,6 @@ use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_sim::judge::cluster_state::State;
-use tiny_sort::stable::sort_by_key;
 
 use super::chosen_settings::hostname;
 use super::copies::Shard;
@@ -100,9 +99,7 @@ impl<'a> Imported<'a> {
                 node,
             })
             .collect();
-        sort_by_key(&mut nodes, |named| {
-            (named.master.is_some(), order(&named.name))
-        });
+        nodes.sort_by_key(|named| (named.master.is_some(), order(&named.name)));
         names::name_after_pods(&mut nodes, known);
         let zones = zones::assign(&mut nodes, rules)?;
         lost_nodes::mark_lost(&mut nodes, known);

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, Slot};
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::lone_nodes::LoneNode;
 use super::real_cluster::RealCluster;
@@ -182,7 +181,7 @@ impl RealCluster {
         let listed: BTreeSet<NodeId> = self.nodes.iter().map(|node| node.id).collect();
         let mut members: Vec<&Contact> = contacts.values().collect();
         members.retain(|contact| listed.contains(&contact.id()));
-        sort_by_key(&mut members, |contact| contact.view.is_some());
+        members.sort_by_key(|contact| contact.view.is_some());
         let mut observers = BTreeSet::new();
         let own_views = members.iter().filter_map(|contact| contact.view.as_ref());
         let newest = |old| {

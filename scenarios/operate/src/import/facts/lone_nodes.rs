@@ -6,7 +6,6 @@
 use std::net::SocketAddr;
 
 use redrill_node::{SLOT_COUNT, SavedNode, SlotSet};
-use tiny_sort::stable::sort_by;
 
 use super::live::Occupant;
 use super::real_cluster::RealCluster;
@@ -75,7 +74,8 @@ impl RealCluster {
         let is_new = |node: &LoneNode| self.lone.iter().all(|known| known.line.id != node.line.id);
         let node = node.filter(is_new);
         self.lone.extend(node);
-        sort_by(&mut self.lone, |one, other| one.address.cmp(&other.address));
+        self.lone
+            .sort_by(|one, other| one.address.cmp(&other.address));
     }
 
     /// Whether several nodes have answered, and none of them knows another one.

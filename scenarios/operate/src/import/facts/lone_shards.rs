@@ -4,7 +4,6 @@
 //! owned a slot without keys, so it goes with the slot before it. That restores the old ranges, except at their borders.
 
 use redrill_node::{SLOT_COUNT, Slot, SlotRange, SlotSet};
-use tiny_sort::stable::sort_by_key;
 
 use super::copies::seen::continued;
 use super::live::Occupant;
@@ -47,7 +46,7 @@ pub(crate) fn find(known: &RealCluster) -> Result<Vec<LoneShard>, Obstacle> {
         return Err(Obstacle::NotCounted(address.clone()));
     }
     let mut shards: Vec<LoneShard> = groups(all)?.iter().map(|group| shard(all, group)).collect();
-    sort_by_key(&mut shards, |shard| shard.slots.iter().next());
+    shards.sort_by_key(|shard| shard.slots.iter().next());
     if shards.is_empty() {
         return Err(Obstacle::NoKeys);
     }

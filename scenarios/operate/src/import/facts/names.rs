@@ -6,7 +6,6 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use redrill_node::{Address, NodeId, SavedNode};
 use redrill_reports::diagnostics::RealNames;
 use redrill_reports::diagnostics::naming::Identity;
-use tiny_sort::stable::sort_by_key;
 
 use super::imported::NamedNode;
 use super::real_cluster::RealCluster;
@@ -61,7 +60,7 @@ pub(crate) fn names(nodes: &[SavedNode]) -> BTreeMap<NodeId, String> {
         .filter(|node| node.replica_of.is_none())
         .collect();
     let first_slot = |node: &SavedNode| node.slots.iter().next();
-    sort_by_key(&mut masters, |node| {
+    masters.sort_by_key(|node| {
         (
             first_slot(node).is_none(),
             first_slot(node),
@@ -75,7 +74,7 @@ pub(crate) fn names(nodes: &[SavedNode]) -> BTreeMap<NodeId, String> {
         let mut replicas: Vec<&SavedNode> = (nodes.iter())
             .filter(|node| node.replica_of == Some(master.id))
             .collect();
-        sort_by_key(&mut replicas, |node| (node.address.ip, node.address.port));
+        replicas.sort_by_key(|node| (node.address.ip, node.address.port));
         for (number, replica) in replicas.iter().enumerate() {
             let letter = match replicas.len() {
                 1 => String::new(),

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use redrill_node::{NodeFlags, NodeId, SavedNode, SlotSet};
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::list_doubts::Doubt;
 use super::lists::NodeList;
@@ -53,7 +52,7 @@ impl View {
     /// `None` without nodes.
     pub(crate) fn new(nodes: Vec<SavedNode>) -> Option<Self> {
         let mut by_id: Vec<usize> = (0..nodes.len()).collect();
-        sort_by_key(&mut by_id, |index| nodes[*index].id);
+        by_id.sort_by_key(|index| nodes[*index].id);
         Some(Self {
             by_id,
             myself: nodes
@@ -98,7 +97,7 @@ fn overlap<'a>(lines: impl Iterator<Item = &'a SavedNode>) -> Option<Doubt> {
 pub(crate) fn newest(lists: Vec<Vec<SavedNode>>) -> NodeList {
     let count = lists.len();
     let mut views: Vec<View> = lists.into_iter().rev().filter_map(View::new).collect();
-    sort_by_key(&mut views, |view| Reverse((view.epoch, view.last_pong_ms)));
+    views.sort_by_key(|view| Reverse((view.epoch, view.last_pong_ms)));
     let mut observers = BTreeSet::new();
     let (current, older): (Vec<&View>, Vec<&View>) = views.iter().partition(|view| {
         !view.is_behind(&views[0])
@@ -151,9 +150,7 @@ fn claims<'a>(views: &[&'a View]) -> Vec<&'a SavedNode> {
     claims.retain(|node| {
         !node.slots.is_empty() && (is_myself(node) || !observers.contains(&node.id))
     });
-    sort_by_key(&mut claims, |node| {
-        Reverse((node.config_epoch, is_myself(node)))
-    });
+    claims.sort_by_key(|node| Reverse((node.config_epoch, is_myself(node))));
     claims
 }
 

@@ -2,8 +2,6 @@
 
 use std::fmt::Write;
 
-use tiny_sort::stable::sort_by_key;
-
 use super::toml_text::{comment, quoted};
 use crate::import::read::kubernetes::deployed::Deployed;
 use crate::import::read::kubernetes::keys::{Certainty, Found, Key};
@@ -41,7 +39,7 @@ impl Deployed {
         }
         for budget in &self.budgets {
             let mut covered = budget.nodes.clone();
-            sort_by_key(&mut covered, |it| (names[*it].len(), names[*it]));
+            covered.sort_by_key(|it| (names[*it].len(), names[*it]));
             let (name, most) = (quoted(&budget.name), budget.max_unavailable);
             let _ = writeln!(
                 text,

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity};
 use redrill_sim::server_lines::words::Said;
-use tiny_sort::stable::sort_by_key;
 
 use crate::incident::rules::rule_result::{Depth, Finding, MOST_EVIDENCE, Part};
 use crate::incident::timeline::analysis::Analysis;
@@ -36,9 +35,7 @@ impl Analysis {
             return Some(removal.next(check_the_cluster()));
         }
         let mut findings: Vec<&Finding> = findings.iter().collect();
-        sort_by_key(&mut findings, |finding| {
-            Reverse(finding.cause.as_ref().map(|cause| cause.depth))
-        });
+        findings.sort_by_key(|finding| Reverse(finding.cause.as_ref().map(|cause| cause.depth)));
         let cause = findings.first()?.cause.as_ref()?;
         let mut diagnostic = cause.diagnostic.clone();
         let mut consequences: Vec<Sentence> = diagnostic.consequence.take().into_iter().collect();

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use redrill_node::NodeId;
 use redrill_reports::diagnostics::Diagnostic;
-use tiny_sort::stable::sort_by;
 
 use super::report_sections::Incident;
 use crate::incident::read::error::IncidentError;
@@ -225,9 +224,7 @@ fn outage(analysis: &Analysis, episode: &Episode) -> Outage {
             .into_iter()
             .map(|who| analysis.name(who).to_owned())
             .collect();
-        sort_by(&mut names, |one, other| {
-            (one.len(), one).cmp(&(other.len(), other))
-        });
+        names.sort_by(|one, other| (one.len(), one).cmp(&(other.len(), other)));
         names.dedup();
         names
     };

@@ -9,7 +9,6 @@ use redrill_reports::text::counted;
 use redrill_sim::checkers::{Findings, check};
 use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::Trace;
-use tiny_sort::stable::sort_by_key;
 
 use super::events_without_outage;
 use crate::incident::read::dates;
@@ -207,7 +206,7 @@ impl Analysis {
                 Some(events_without_outage::span_ms(event))
             });
         diagnostics.extend(told_ms.and_then(|(from_ms, to_ms)| self.clock_change(from_ms, to_ms)));
-        sort_by_key(&mut diagnostics, |diagnostic| diagnostic.severity);
+        diagnostics.sort_by_key(|diagnostic| diagnostic.severity);
         story.extend(elsewhere);
         let began_ms = told_ms.map_or(from_ms, |(began_ms, _)| began_ms);
         let downs = episode.iter().flat_map(|it| &it.downs);
@@ -353,7 +352,7 @@ impl Analysis {
                 .map(move |line| Sign { who, line: *line })
         });
         let mut first: Vec<Sign> = first.collect();
-        sort_by_key(&mut first, Sign::at_ms);
+        first.sort_by_key(Sign::at_ms);
         let all = first.into_iter().take(MOST_LINES).chain(cited);
         let all: BTreeMap<_, Sign> = all
             .map(|it| ((it.at_ms(), it.line.file, it.line.number, it.line.text), it))
@@ -387,9 +386,9 @@ impl Weighed {
     fn of(mut kept: Vec<Statement>) -> Self {
         let left_out = kept.len().saturating_sub(MOST_STATEMENTS);
         if left_out > 0 {
-            sort_by_key(&mut kept, |it| std::cmp::Reverse(it.deed.weight));
+            kept.sort_by_key(|it| std::cmp::Reverse(it.deed.weight));
             kept.truncate(MOST_STATEMENTS);
-            sort_by_key(&mut kept, Statement::at_ms);
+            kept.sort_by_key(Statement::at_ms);
         }
         Self { kept, left_out }
     }

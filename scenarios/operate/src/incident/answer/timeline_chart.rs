@@ -2,7 +2,6 @@
 
 use litemap::LiteMap;
 use redrill_reports::html::{Bar, BarKind, Lane, Timeline};
-use tiny_sort::stable::{sort_by, sort_by_key};
 
 use crate::incident::read::Role;
 use crate::incident::read::processes::is_of_start;
@@ -105,12 +104,10 @@ impl Analysis {
             })
             .collect();
         let is_down = |lane: &Lane| lane.bars.iter().any(|it| it.kind == BarKind::Down);
-        sort_by_key(&mut lanes, |it| {
-            std::cmp::Reverse((is_down(it), it.bars.len()))
-        });
+        lanes.sort_by_key(|it| std::cmp::Reverse((is_down(it), it.bars.len())));
         let left_out = lanes.len().saturating_sub(MOST_LANES);
         lanes.truncate(MOST_LANES);
-        sort_by(&mut lanes, |one, other| {
+        lanes.sort_by(|one, other| {
             (one.name.len(), &one.name).cmp(&(other.name.len(), &other.name))
         });
         Timeline {

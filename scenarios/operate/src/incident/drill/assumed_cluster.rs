@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 
 use redrill::internal::even_slots;
 use redrill_node::SlotRange;
-use tiny_sort::stable::sort_by_key;
 
 use crate::incident::read::Role;
 use crate::incident::rules::quorum_lost::smallest_that_survives;
@@ -94,7 +93,7 @@ impl Analysis {
                 .chain(replicas)
                 .map(|it| self.listed_as(it.id))
                 .collect();
-            sort_by_key(&mut nodes, |who| {
+            nodes.sort_by_key(|who| {
                 who.and_then(|who| self.seems_master(who, episode))
                     .map_or(1, |is| if is { 0 } else { 2 })
             });

@@ -7,7 +7,6 @@ use redrill_node::{Engine, FailoverKind};
 use redrill_reports::measures::{Measures, ShardOutage};
 use redrill_reports::text::{rough_time, wrapped};
 use redrill_sim::server_lines::words::{Ending, Said};
-use tiny_sort::stable::sort_by_key;
 use toml::{Table, Value};
 
 use super::assumed_cluster::{StandIn, detection_ms};
@@ -89,7 +88,7 @@ impl Analysis {
             drill = drill.set(&format!("config.{name}"), value);
         }
         let mut steps = self.steps(episode, &cluster);
-        sort_by_key(&mut steps, |it| it.0);
+        steps.sort_by_key(|it| it.0);
         let first_ms = steps.first().map_or(0, |it| it.0);
         for (at_ms, step) in steps {
             drill = drill.step(step.at(&time(BEGIN_MS + at_ms - first_ms)));

@@ -7,7 +7,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use flate2::bufread::MultiGzDecoder;
 use rustc_hash::FxHashSet;
-use tiny_sort::stable::sort_by;
 
 use redrill::internal::decoded;
 
@@ -41,7 +40,7 @@ impl LogFile {
                 }
             }
         }
-        sort_by(&mut files, |one, other| one.path.cmp(&other.path));
+        files.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(files)
     }
 

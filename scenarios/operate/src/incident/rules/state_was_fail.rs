@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep};
 use redrill_sim::server_lines::words::Said;
-use tiny_sort::stable::sort_by_key;
 
 use super::codes;
 use super::rule_result::{Depth, Finding, MOST_DOWNS};
@@ -52,9 +51,7 @@ fn totals(stops: &[Stop]) -> Vec<Total> {
         total.length_ms = lengths.map(|(sum, next)| sum + next);
     }
     let mut totals: Vec<Total> = by_node.into_values().collect();
-    sort_by_key(&mut totals, |total| {
-        (Reverse(total.length_ms), total.first_ms)
-    });
+    totals.sort_by_key(|total| (Reverse(total.length_ms), total.first_ms));
     totals
 }
 

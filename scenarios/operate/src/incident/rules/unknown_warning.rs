@@ -9,7 +9,6 @@ use redrill_reports::diagnostics::{Diagnostic, Severity};
 use redrill_reports::text::counted;
 use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::{Ending, Said};
-use tiny_sort::stable::sort_by_key;
 
 use super::codes;
 use super::rule_result::MOST_EVIDENCE;
@@ -38,7 +37,7 @@ impl Analysis {
                 }
             }
         }
-        sort_by_key(&mut signs, Sign::at_ms);
+        signs.sort_by_key(Sign::at_ms);
         let is_elsewhere = |at_ms| !(from_ms..=to_ms).contains(&at_ms);
         let mut kinds: BTreeMap<(bool, String), Statement> = BTreeMap::new();
         for sign in signs {
@@ -53,7 +52,7 @@ impl Analysis {
                 .or_insert_with(|| Statement::new(sign, deed()));
         }
         let mut all = Vec::from_iter(kinds.into_values());
-        sort_by_key(&mut all, |it| (is_elsewhere(it.at_ms()), it.at_ms()));
+        all.sort_by_key(|it| (is_elsewhere(it.at_ms()), it.at_ms()));
         all
     }
 

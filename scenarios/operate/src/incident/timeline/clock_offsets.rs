@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::server_lines::words::{History, Id, Said};
-use tiny_sort::stable::sort_by_key;
 
 use super::nodes::{Node, Nodes, Who};
 use crate::incident::read::dates;
@@ -103,7 +102,7 @@ pub(crate) fn compare(nodes: &mut Nodes) {
 
 fn join(mut left: Vec<Group>, proof: Proof) -> Vec<Group> {
     let mut done = Vec::new();
-    sort_by_key(&mut left, |it| it.events().count());
+    left.sort_by_key(|it| it.events().count());
     while let Some(mut group) = left.pop() {
         let mut size = 0;
         while size < group.members.len() {

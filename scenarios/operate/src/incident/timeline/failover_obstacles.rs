@@ -2,7 +2,6 @@
 
 use redrill_node::FailoverObstacle;
 use redrill_sim::server_lines::words::{Refusal, Said};
-use tiny_sort::stable::sort_by_key;
 
 use super::analysis::Analysis;
 use super::clock_offsets::MESSAGE_MS;
@@ -36,9 +35,7 @@ impl Analysis {
     pub(crate) fn obstacles(&self, from_ms: i64, to_ms: i64) -> impl Iterator<Item = Obstacle> {
         let is_relevant = |line: &Line| matches!(line.said, Said::Cannot(_) | Said::Refuses { .. });
         let mut signs = self.nodes.within(from_ms, to_ms, is_relevant);
-        sort_by_key(&mut signs, |sign| {
-            matches!(sign.line.said, Said::Refuses { .. })
-        });
+        signs.sort_by_key(|sign| matches!(sign.line.said, Said::Refuses { .. }));
         signs.into_iter().filter_map(|sign| self.obstacle(sign))
     }
 

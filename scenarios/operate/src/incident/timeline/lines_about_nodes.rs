@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use redrill_node::{FailCleared, FailoverObstacle};
 use redrill_sim::server_lines::remarks::Remark;
 use redrill_sim::server_lines::words::{Ending, Said};
-use tiny_sort::stable::sort_by_key;
 
 use super::masters_of_replicas::Term;
 use super::nodes::{Node, Nodes, Sign, Who};
@@ -108,7 +107,7 @@ pub(crate) fn collect(nodes: &Nodes, terms: &[Term]) -> Vec<Vec<(Sign, Clue)>> {
     }
     for (who, clues) in clues.iter_mut().enumerate() {
         clues.retain(|(sign, clue)| !is_at_old_address(nodes, who, *sign, *clue));
-        sort_by_key(clues, |(sign, _)| sign.at_ms());
+        clues.sort_by_key(|(sign, _)| sign.at_ms());
     }
     clues
 }

@@ -6,7 +6,6 @@ use redrill_node::{NodeId, SavedNode, ServerVersion};
 use redrill_sim::server_lines::phrases::port;
 use redrill_sim::server_lines::words::{Id, Said};
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::new_node_ids::{self, NewId};
 use crate::incident::read::{self, Input, Line, Role, Stream, log_names, processes};
@@ -236,7 +235,7 @@ impl Nodes {
             Said::Grants { .. } | Said::Refuses { .. } => 1,
             _ => 0,
         };
-        sort_by_key(&mut signs, |sign| (sign.at_ms(), rank(sign.line.said)));
+        signs.sort_by_key(|sign| (sign.at_ms(), rank(sign.line.said)));
         signs
     }
 }

@@ -4,7 +4,6 @@
 //! logs prove only a lower bound. We collect the stretches of time that two lines prove, and join those that overlap.
 
 use redrill_sim::server_lines::words::Said;
-use tiny_sort::stable::sort_by_key;
 
 use super::lines_about_nodes::{Clue, WRITABLE_DELAY_MS};
 use super::node_absences::{Absence, End};
@@ -48,7 +47,7 @@ pub(crate) fn longest(absence: &Absence, nodes: &Nodes, timeout_ms: Option<i64>)
     let clock = |sign: Sign| nodes[sign.who].clock;
     let mut stretches = stretches(absence, nodes, timeout_ms);
     stretches.retain(|it| clock(it.from) == clock(it.to) && it.length_ms() >= 0);
-    sort_by_key(&mut stretches, |it| (clock(it.from), it.start_ms()));
+    stretches.sort_by_key(|it| (clock(it.from), it.start_ms()));
     let mut joined: Vec<Proof> = Vec::new();
     for next in &stretches {
         match joined.last_mut() {

@@ -1,7 +1,6 @@
 //! Groups what was wrong at the same time into outages.
 
 use redrill_sim::server_lines::words::{Ending, Said};
-use tiny_sort::stable::sort_by_key;
 
 use super::lines_about_nodes::Clue;
 use super::node_absences::{Absence, Rank};
@@ -85,7 +84,7 @@ impl Episode {
     /// The longest first.
     pub(crate) fn longest_downs(&self) -> Vec<&Down> {
         let mut downs: Vec<&Down> = self.downs.iter().collect();
-        sort_by_key(&mut downs, |it| std::cmp::Reverse(it.proof.length_ms()));
+        downs.sort_by_key(|it| std::cmp::Reverse(it.proof.length_ms()));
         downs
     }
 
@@ -121,7 +120,7 @@ pub(crate) fn episodes(
         stops: vec![stop],
     });
     let mut parts: Vec<Episode> = downs.chain(stops).collect();
-    sort_by_key(&mut parts, |it| it.from_ms);
+    parts.sort_by_key(|it| it.from_ms);
     let mut all: Vec<Episode> = Vec::new();
     for mut part in parts {
         match all

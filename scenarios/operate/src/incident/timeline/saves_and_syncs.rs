@@ -1,7 +1,6 @@
 //! What follows from several lines of one log, and is worth knowing with or without an outage.
 
 use redrill_sim::server_lines::words::Said;
-use tiny_sort::stable::sort_by_key;
 
 use super::masters_of_replicas::moved_to;
 use super::nodes::{Node, Nodes, Sign};
@@ -83,7 +82,7 @@ pub(crate) fn find(nodes: &Nodes) -> Vec<Notable> {
             }
         }
     }
-    sort_by_key(&mut all, |it| it.sign.at_ms());
+    all.sort_by_key(|it| it.sign.at_ms());
     all
 }
 

@@ -4,7 +4,6 @@
 
 use redrill_node::FailCleared;
 use redrill_sim::server_lines::words::Said;
-use tiny_sort::stable::sort_by_key;
 
 use super::lines_about_nodes::{AT_ONCE_MS, Clue};
 use super::masters_of_replicas::Term;
@@ -22,7 +21,7 @@ struct Handover {
 /// Takes the rank from each node that may have been the winner.
 pub(super) fn lower_ranks(absences: &mut [Absence], nodes: &Nodes, terms: &[Term]) {
     let mut handovers = Vec::from_iter(absences.iter().filter_map(Handover::of));
-    sort_by_key(&mut handovers, |handover| handover.to_ms);
+    handovers.sort_by_key(|handover| handover.to_ms);
     for absence in absences
         .iter_mut()
         .filter(|absence| has_only_marks(absence, nodes))

@@ -3,7 +3,6 @@
 use litemap::LiteMap;
 use redrill_sim::server_lines::words::Said;
 use rustc_hash::FxHashMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::single_lines::{Deed, Weight};
 use crate::incident::timeline::analysis::Analysis;
@@ -171,7 +170,7 @@ impl Analysis {
                 .chain(&it.last)
                 .any(|sign| is_wanted(*sign, &it.deed))
         }));
-        sort_by_key(&mut all, Statement::at_ms);
+        all.sort_by_key(Statement::at_ms);
         all
     }
 

@@ -2,7 +2,6 @@
 
 use redrill_reports::text::{grouped, rough_time};
 use redrill_sim::words::list;
-use tiny_sort::stable::sort_by_key;
 
 use crate::incident::read::{Line, dates};
 use crate::incident::timeline::analysis::Analysis;
@@ -18,7 +17,7 @@ impl Analysis {
     /// `n0, n1 and n2`
     pub(crate) fn names(&self, nodes: impl Iterator<Item = Who>) -> String {
         let mut names: Vec<&str> = nodes.map(|who| self.name(who)).collect();
-        sort_by_key(&mut names, |name| (name.len(), *name));
+        names.sort_by_key(|name| (name.len(), *name));
         names.dedup();
         match names.len() {
             ..=MOST_NAMES => list(&names),

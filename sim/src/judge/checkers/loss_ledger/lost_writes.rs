@@ -5,7 +5,6 @@
 //! witness ([`super::final_read`]). A write that neither decides is unchecked, which makes the count a lower bound.
 
 use litemap::LiteMap;
-use tiny_sort::stable::sort_by_key;
 
 use super::ancestry::{Ancestry, KeyKind};
 use super::executions::{Executions, Write};
@@ -108,9 +107,7 @@ impl LedgerBuilder {
         let unread = self.judge_keys(header, &mut search, findings);
         report_unread(cluster, &unread, findings);
         let mut lost = std::mem::take(&mut findings.ledger.lost);
-        sort_by_key(&mut lost, |lost| {
-            (lost.acknowledged_us, lost.evidence.first().copied())
-        });
+        lost.sort_by_key(|lost| (lost.acknowledged_us, lost.evidence.first().copied()));
         assert!(
             lost.windows(2)
                 .all(|pair| pair[0].evidence[0] != pair[1].evidence[0]),

@@ -23,7 +23,6 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use serde::{Deserialize, Serialize};
-use tiny_sort::stable::sort_by_key;
 
 pub(super) use self::lost_writes::LedgerBuilder;
 pub(super) use self::old_versions::OldVersions;
@@ -209,7 +208,7 @@ impl LossLedger {
                 writes,
             })
             .collect();
-        sort_by_key(&mut groups, |group| std::cmp::Reverse(group.writes));
+        groups.sort_by_key(|group| std::cmp::Reverse(group.writes));
         groups
     }
 }

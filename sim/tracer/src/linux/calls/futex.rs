@@ -2,8 +2,6 @@
 
 use std::fs;
 
-use tiny_sort::stable::sort_by_key;
-
 use crate::linux::call::{Answer, Call, Event, OnSignal, returns, waits};
 use crate::linux::{Errno, NEVER, Pid, Tracer};
 
@@ -94,7 +92,7 @@ impl Tracer {
             (futex.place == place && futex.bits & bits != 0).then_some((call, &mut task.is_woken))
         });
         let mut waiters = Vec::from_iter(waiters);
-        sort_by_key(&mut waiters, |it| it.0.began_ns);
+        waiters.sort_by_key(|it| it.0.began_ns);
         waiters.truncate(most.max(0) as usize);
         for (call, is_woken) in &mut waiters {
             (call.is_released, **is_woken) = (true, true);

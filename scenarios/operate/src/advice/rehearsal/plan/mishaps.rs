@@ -7,7 +7,6 @@ use std::mem::{Discriminant, discriminant};
 
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_sim::fault::Settling;
-use tiny_sort::stable::sort_by_key;
 
 use crate::advice::script::plan::{Stage, label};
 use redrill::advice::change::act::{Act, Kept};
@@ -119,7 +118,7 @@ fn most_telling_first(mishaps: Vec<Mishap>) -> Vec<Mishap> {
         (mishap.kind.urgency + 4 * *earlier, mishap)
     });
     let mut ranked: Vec<_> = ranked.collect();
-    sort_by_key(&mut ranked, |(rank, _)| *rank);
+    ranked.sort_by_key(|(rank, _)| *rank);
     ranked.into_iter().map(|(_, mishap)| mishap).collect()
 }
 

@@ -17,7 +17,6 @@ pub(crate) mod told;
 
 use redrill::advice::change::shard_data::Count;
 use redrill_sim::judge::cluster_state::Role;
-use tiny_sort::stable::sort_by_key;
 
 use super::imported::{Imported, NamedNode};
 use super::lone_shards;
@@ -263,9 +262,7 @@ impl Imported<'_> {
         let shard = |master: usize| {
             // Of equal copies, the first one is kept.
             let mut replicas: Vec<usize> = self.state.replicas_of(master).collect();
-            sort_by_key(&mut replicas, |replica| {
-                self.nodes[*replica].is_outside_its_shard()
-            });
+            replicas.sort_by_key(|replica| self.nodes[*replica].is_outside_its_shard());
             let nodes = [master].into_iter().chain(replicas);
             let listed = nodes.map(|node| seen::copy(self, master, node)).collect();
             self.shard(master, self.with_lone(master, listed))

@@ -8,7 +8,6 @@ use redrill_node::ServerVersion;
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 use rustc_hash::FxHashSet;
 use serde_json::Value;
-use tiny_sort::stable::sort_by_key;
 
 use super::Problem;
 use super::budgets::{Budget, budgets};
@@ -173,7 +172,7 @@ impl Deployed {
             .iter()
             .filter_map(|host| Some((host, used.iter().find(|it| it.0.zone == host.zone)?.1)));
         let mut all = Vec::from_iter(used.iter().copied().chain(spare));
-        sort_by_key(&mut all, |it| &it.0.name);
+        all.sort_by_key(|it| &it.0.name);
         all.into_iter()
             .map(|(host, zone)| (host.name.clone(), zone.into()))
             .collect()

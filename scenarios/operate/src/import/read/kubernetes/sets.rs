@@ -4,7 +4,6 @@ use std::net::IpAddr;
 
 use indexmap::IndexMap;
 use redrill_sim::scenario::deployment::Sigterm;
-use tiny_sort::stable::sort_by_key;
 
 use super::directives::{Directives, Running};
 use super::keys::{Found, Key};
@@ -57,7 +56,7 @@ pub(super) fn sets(all: &[NodePod<'_>], running: &Running, notes: &mut Vec<Strin
     }
     by_owner.sort_keys();
     let each = by_owner.into_values().map(|mut members| {
-        sort_by_key(&mut members, |member| member.pod.number());
+        members.sort_by_key(|member| member.pod.number());
         set(&members, running, notes)
     });
     each.collect()

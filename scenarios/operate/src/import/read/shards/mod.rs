@@ -11,7 +11,6 @@ use std::sync::Arc;
 
 use redrill_node::nodes_conf::NodesConfError;
 use redrill_node::{Address, NodeFlags, NodeId, SLOT_COUNT, SavedNode, SlotRange, SlotSet};
-use tiny_sort::stable::sort_by_key;
 
 use super::lists;
 
@@ -288,7 +287,7 @@ impl Shard {
         let is_master = |node: &&mut SavedNode| node.flags.contains(NodeFlags::MASTER);
         // A master that failed may be listed beside the one that replaced it.
         let mut masters: Vec<&mut SavedNode> = self.nodes.iter_mut().filter(is_master).collect();
-        sort_by_key(&mut masters, |node| node.flags.contains(NodeFlags::FAIL));
+        masters.sort_by_key(|node| node.flags.contains(NodeFlags::FAIL));
         let master = masters.into_iter().next().map(|master| {
             master.slots = Arc::new(self.slots.clone());
             master.id

@@ -4,7 +4,6 @@
 //! tells them apart. The raw format and CSV have no such marks: there, a note begins with the first word that continues no field.
 
 use serde_json::Value;
-use tiny_sort::stable::sort_by_key;
 
 use super::{KEYS, Words, begins_node, begins_shard, is_key, node_id};
 use crate::import::read::pasted;
@@ -33,7 +32,7 @@ fn flatten(value: &Value, words: &mut Vec<String>) {
         Value::Object(fields) => {
             // In the order of the reply: the slots come before the nodes, and the id before all else.
             let mut fields: Vec<(&String, &Value)> = fields.iter().collect();
-            sort_by_key(&mut fields, |(name, _)| {
+            fields.sort_by_key(|(name, _)| {
                 KEYS.iter()
                     .position(|key| key == name)
                     .unwrap_or(KEYS.len())
