@@ -4,6 +4,13 @@
 //! [`Node::handle`] takes one [`Input`] and appends the [`Action`]s that follow from it. The shell
 //! around the node carries them out in order. The same seed with the same inputs at the same times
 //! always produces the same actions.
+//!
+//! - **`Persist` with `sync` is a barrier.** What follows it leaves the machine only after the state file is durable. An
+//!   acknowledged write is as durable as `appendfsync` says, because `Append` comes before the replies of its turn.
+//! - **A node that waits for another server gets no other input.** `Exchange` (`MIGRATE`) is answered by `Exchanged` first, in
+//!   every world.
+//! - **A Lua script returns to the node after a fixed amount of work.** It runs on a stack of its own, and a slow one continues by
+//!   the node's timer. It never sees an address or the real time. That stack belongs to one thread, so a node is not `Send`.
 
 mod config;
 mod contract;

@@ -18,7 +18,7 @@ cluster-node-timeout = 10000
 fn on(cluster: &str, drill: Drill) -> Result<Drill, InvalidDrill> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, cluster).unwrap();
-    drill.on_cluster(&file)
+    drill.set(&redrill::internal::on_cluster(file.path()))
 }
 
 fn library_on(cluster: &str, name: &str) -> Drill {

@@ -181,11 +181,9 @@ fn the_logs_and_results_of_0_6_do_not_say_how_many_reads_were_stale() {
 }
 
 #[test]
-fn only_a_limit_makes_files_unreadable_for_0_6_and_it_changes_no_hash() {
+fn a_limit_changes_no_hash() {
     let [plain, limited] =
         [&[][..], &[LIMIT]].map(|settings| run(&drill(FROZEN_REPLICA, settings)));
-    let versions = |run: &Run| [run.trace.header.schema_version, run.summary.schema_version];
-    assert_eq!([versions(&plain), versions(&limited)], [[3, 2], [6, 3]]);
     assert_eq!(
         plain.summary.runs[0].trace_hash,
         limited.summary.runs[0].trace_hash

@@ -470,7 +470,12 @@ fn repair(step: &str) -> String {
     let text = format!(
         "duration = '12s'\nconverge-within = '9s'\n{PODS}{SET}start-order = 'parallel'\n[[step]]\nat = '1s'\n{step}"
     );
-    let outcome = Drill::parse(&text).unwrap().seeds(0..1).run().unwrap();
+    let outcome = Drill::parse(&text)
+        .unwrap()
+        .with_repairs(redrill_operate::add_repair)
+        .seeds(0..1)
+        .run()
+        .unwrap();
     let aftermath = outcome.summary.runs[0]
         .measures
         .as_ref()

@@ -1,4 +1,13 @@
 //! Deterministic simulation of a Redis Cluster: worlds, faults, clients, checkers, event log.
+//!
+//! - **Only a world knows how a node is made.** The director gets a `NodeStatus`, which `CLUSTER NODES` and `INFO` of a real server
+//!   can also give, and reads keys by requests that may take time.
+//! - **Checks ask for evidence, not for the kind of node.** Apart from wording, three places do ask whether the servers were real:
+//!   `failed_copies` and `loss_ledger::evictions` among the checkers, and the alarms of a hunt.
+//! - **Hash maps have a fixed hasher**, and no result may depend on their order.
+//! - **Users' code runs on a thread of its own for each seed**, because the standard library draws the seeds of its hash maps once
+//!   per thread.
+//! - **A program may run again without faults.** What that shows is written into the first log (`judge::programs`).
 
 pub mod client;
 pub mod director;

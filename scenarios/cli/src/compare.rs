@@ -1,6 +1,5 @@
 //! `redrill compare`: compares two results measure by measure.
 
-use redrill_sim::scenario::Measure;
 use std::path::{Path, PathBuf};
 
 use redrill_reports::rehearsal::{self, Rehearsal};

@@ -404,10 +404,8 @@ fn write_for_ci(arguments: &RunArguments, summary: &Summary) -> Result<(), Strin
 
 /// One line per run, then a line with the summary of all runs.
 fn lines(summary: &Summary, why: &Why) -> Result<String, serde_json::Error> {
-    let whole = Summary {
-        runs: Vec::new(),
-        ..summary.clone()
-    };
+    let mut whole = summary.clone();
+    whole.runs.clear();
     Ok(output::json_lines(&summary.runs)?
         + &output::json_lines([Explained {
             summary: &whole,

@@ -8,12 +8,8 @@ use flate2::bufread::MultiGzDecoder;
 use redrill::internal::{check_size, decoded, read_text_file};
 use redrill::{FinishedRun, Outcome};
 use redrill_sim::limits::RESULT_MB;
-use redrill_sim::limits::RESULT_MB;
-use redrill_sim::panics;
 use redrill_sim::panics;
 use redrill_sim::trace::Trace;
-use redrill_sim::trace::Trace;
-use redrill_sim::trace_io::{self, TraceError};
 use redrill_sim::trace_io::{self, TraceError};
 
 /// A small gzip file can unpack to more than fits into memory.

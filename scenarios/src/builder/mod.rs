@@ -10,28 +10,24 @@ pub(crate) mod warnings;
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use redrill_reports::summary::{Invocation, RunSummary};
+use redrill_reports::summary::RunSummary;
 use redrill_sim::judge::programs::OwnEnds;
-use redrill_sim::limits::RUNS;
+use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::subject::Clients;
-use redrill_sim::scenario::{Cluster as ClusterSpec, Scenario};
-use redrill_sim::weather::Weather;
 use redrill_sim::{RunError, WorldKind};
 use rustc_hash::FxHashSet;
 
-use crate::drill::unknown::Unknown;
 use crate::drill::written::NewDrill;
-use crate::drill::{self, Diagnostic, DrillFile, InvalidDrill, ParsedDrill};
+use crate::drill::{self, DrillFile, InvalidDrill, ParsedDrill};
 use crate::run::finished::FinishedRun;
 use crate::run::outcome::Outcome;
 use crate::run::servers::RealServers;
 use crate::run::{RunDrillError, memory};
 use crate::steer::script::Script;
 use code::TestClient;
-use rerun::{Rerun, test_name};
+use rerun::Rerun;
 
 /// Searches for the repair of a run that has left a problem. The scenario has the steps of a script too.
 type AddRepair = fn(&Drill, &Scenario, &mut RunSummary);

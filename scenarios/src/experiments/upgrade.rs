@@ -11,7 +11,7 @@ use redrill_sim::scenario::{
 };
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::Weather;
-use redrill_sim::{RunError, WorldKind, in_parallel, run};
+use redrill_sim::{RunError, WorldKind, run};
 use serde::Serialize;
 
 /// At most this many shards are upgraded, so that a large cluster does not take longer.

@@ -2,19 +2,17 @@
 
 use super::alarm;
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use redrill_node::{Engine, UnknownServer};
+use redrill_node::UnknownServer;
 use redrill_reports::parts::{self, Part};
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_sim::scenario::servers::Builds;
 use serde::{Deserialize, Serialize};
-use toml::Table;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{
-    Alarm, BaselineReport, Case, CaseResult, Coverage, FailedRegression, Learned, ProgramHunted,
-    Real, Tolerated, TriedFaults, TriedPairs, migrate, programs,
+    Alarm, BaselineReport, CaseResult, Coverage, FailedRegression, Learned, ProgramHunted,
+    Tolerated, TriedFaults, TriedPairs, migrate, programs,
 };
 
 /// The results of many random drills.

@@ -4,19 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use redrill_node::{Engine, UnknownServer};
-use redrill_reports::parts::{self, Part};
-use redrill_reports::saved::{BadResults, check_version};
-use redrill_sim::scenario::servers::Builds;
-use serde::{Deserialize, Serialize};
 use toml::Table;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::generate::Shape;
 use super::guide::Guide;
-use super::{
-    Alarm, BaselineReport, Case, CaseResult, Coverage, FailedRegression, Learned, ProgramHunted,
-    Real, Tolerated, TriedFaults, TriedPairs, migrate, programs,
-};
+use super::{Case, Real};
 use crate::drill::{DrillFile, InvalidDrill};
 use crate::run::servers::RealServers;
 

@@ -1,9 +1,13 @@
-use redrill_node::{Bug, Fact};
+use std::path::Path;
+
+use redrill_node::{Bug, Engine, Fact};
 use redrill_sim::failure::{EndlessLoop, Failure, Halt};
 use redrill_sim::trace::{Event, Record};
 use redrill_sim::{RunError, WorldKind};
 use redrill_testing::{sample, short_or_long};
+use toml::Table;
 
+use super::guide::Guide;
 use super::*;
 use crate::drill;
 

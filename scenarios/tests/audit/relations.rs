@@ -339,9 +339,8 @@ fn rehearsed(run: &Run) {
         stop: &AtomicBool::new(false),
         progress: &|_| (),
     };
-    let finished = parse(&run.case, &run.case.cluster())
-        .rehearse(&options)
-        .unwrap();
+    let drill = parse(&run.case, &run.case.cluster());
+    let finished = redrill_operate::rehearsal::rehearse(&drill, &options).unwrap();
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in finished
         .files

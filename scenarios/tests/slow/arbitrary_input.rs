@@ -5,7 +5,7 @@ use std::path::Path;
 
 use proptest::prelude::*;
 use redrill::internal::{TextStyle, parse};
-use redrill_operate::import::import;
+use redrill_operate::import::RealCluster;
 
 fn text(name: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
@@ -110,10 +110,10 @@ proptest! {
         bytes[cut] = byte;
         for text in [&bytes[..], &bytes[..cut]] {
             let text = String::from_utf8_lossy(text);
-            for is_state_file in [false, true] {
-                let drill = import(&text, is_state_file, &[], "imported", "a file");
+            for parse in [RealCluster::parse, RealCluster::parse_state_file] {
+                let drill = parse(&text, "a file").and_then(|real| real.drill("imported", &[]));
                 if let Ok(drill) = drill {
-                    read(&drill, &[]);
+                    read(&drill.text, &[]);
                 }
             }
         }

@@ -4,7 +4,12 @@ use redrill::Drill;
 
 /// Runs a drill with seed 0 and returns its first lines and its repair as one text, and whether it passed.
 fn first_lines(drill: &str) -> (String, bool) {
-    let outcome = Drill::parse(drill).unwrap().seed(0).run().unwrap();
+    let outcome = Drill::parse(drill)
+        .unwrap()
+        .with_repairs(redrill_operate::add_repair)
+        .seed(0)
+        .run()
+        .unwrap();
     let repair = outcome.summary.repair();
     // A long command continues in the next line.
     let repair = repair.map(|advice| advice.markdown().replace(" \\\n     ", ""));
@@ -370,9 +375,8 @@ fn short_interruptions_are_not_one_outage() {
 /// What `redrill import` says about a cluster that is broken now.
 #[track_caller]
 fn assert_diagnosis(nodes: &str, parts: &[&str]) {
-    let problems = redrill_operate::import::problems(nodes, false)
-        .unwrap()
-        .join("\n");
+    let cluster = redrill_operate::import::RealCluster::parse(nodes, "").unwrap();
+    let problems = cluster.drill("cluster", &[]).unwrap().problems.join("\n");
     let problems = Vec::from_iter(problems.split_whitespace()).join(" ");
     for part in parts {
         assert!(problems.contains(part), "no `{part}` in: {problems}");

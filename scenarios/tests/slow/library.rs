@@ -154,7 +154,12 @@ fn migrating_slots_survive_the_loss_of_a_master_since_valkey_8() {
 #[test]
 fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
     let drill = reshard("redis-7.0", "m1").set("workload.clients.rate=10/s");
-    let outcome = drill.unwrap().seeds(0..3).run().unwrap();
+    let outcome = drill
+        .unwrap()
+        .with_repairs(redrill_operate::add_repair)
+        .seeds(0..3)
+        .run()
+        .unwrap();
     let lines = outcome.summary.explanations.join("\n");
     assert!(!outcome.passed());
     assert!(

@@ -477,10 +477,7 @@ fn rounds_give_no_more_seeds_to_a_missed_value_and_no_more_weather_to_a_settled_
         )
     };
     assert_eq!([counts(&swept, 0), counts(&swept, 1)], [(80, 20), (20, 20)]);
-    assert_eq!(
-        (swept.advice.chosen, swept.data.schema_version),
-        (Some(0), 3)
-    );
+    assert_eq!(swept.advice.chosen, Some(0));
 
     let with_seeds = |seeds| {
         let options = Options {

@@ -7,7 +7,7 @@ use redrill_node::{
 };
 use rustc_hash::FxBuildHasher;
 
-use super::{ClientAction, Setup, WrittenKey};
+use super::{Setup, WrittenKey};
 use crate::log::trace::ClientNumber;
 use crate::log::trace::{Access, Returned};
 use crate::machine::rng::{Purpose, Stream};

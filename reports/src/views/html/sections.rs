@@ -3,7 +3,7 @@
 use maud::{Html, html};
 use redrill_node::SlotRange;
 use redrill_sim::checkers::{Invariant, LossCause, LostWrite, RuleResult};
-use redrill_sim::scenario::{Measure, Per, StepExpectation, Unit};
+use redrill_sim::scenario::{Measure, Per, Unit};
 use redrill_sim::trace::NodeNumber;
 use redrill_sim::weather::WeatherKind;
 

@@ -14,13 +14,9 @@ use redrill::InvalidDrill;
 use redrill::internal::{DeploymentFile, decode_text, decode_text_lossy, read_file, read_stream};
 use redrill_node::ServerVersion;
 use redrill_operate::import::{Login, RealCluster, ZoneRule};
-use redrill_operate::import::{Login, RealCluster, ZoneRule};
 use redrill_operate::incident::Logs;
 use redrill_operate::{Diagnosis, Examined, join};
-use redrill_operate::{Diagnosis, Examined, join};
 use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
-use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
-use redrill_sim::limits::TEXT_MB;
 use redrill_sim::limits::TEXT_MB;
 
 use super::{Exit, engines, init, output};

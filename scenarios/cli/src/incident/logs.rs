@@ -76,7 +76,7 @@ pub(super) fn diagnose(
     ));
     found.details = sections::details(&incident);
     let at = arguments.at.as_deref();
-    if let Some(Err(exit)) = drill.map(|drill| compare(&drill?, &mut incidents, at, &mut found)) {
+    if let Some(Err(exit)) = drill.map(|drill| compare(drill?, &mut incidents, at, &mut found)) {
         found.exit = exit;
     }
     incidents.use_names(Names::OfLogs);
@@ -129,7 +129,7 @@ fn used(arguments: &IncidentArguments, logs: &Logs) -> Vec<Used> {
 }
 
 fn compare(
-    drill: &Drill,
+    drill: Drill,
     incidents: &mut Incidents,
     at: Option<&str>,
     found: &mut Found,
@@ -139,7 +139,7 @@ fn compare(
     let mut with = |names| {
         incidents.use_names(names);
         incidents
-            .against(drill, &outcome.summary, at)
+            .against(&drill, &outcome.summary, at)
             .or_exit(Exit::InvalidDrill)
     };
     found.comparison_for_json = Some(with(Names::OfLogs)?.diagnostic());

@@ -3,6 +3,15 @@
 //! A drill, a seed and a time are a snapshot, so the lab keeps no simulation. Each action edits the text of a drill, and the
 //! drill runs again from its start. The price is one run per edit. In return, the lab has no rule of its own, and what it
 //! shows is what `redrill run` gives for that text.
+//!
+//! 1. **Edit.** The page sends a typed request (`requests`). `edit` applies it to the text, and `history` keeps the texts for undo.
+//! 2. **Run.** The thread of `runs` runs that text, and then further seeds. A newer text cancels the run. For a command, `console`
+//!    runs a copy of the drill until the reply has come. Another thread, `remedies`, then looks for what would help.
+//! 3. **Show.** `reports/src/views/html` gives the words and the data of the run (`run_view`), and all changes of the picture
+//!    (`stage`). The modules in `script` there replay these, in the lab and in `report.html`. Those in `page` add the controls.
+//!
+//! The stories of the first screen (`tours`) and "Make this a test" (`limits`) are edits too, and a game day (`game`) is such a
+//! drill. The lab keeps its clock, and `view` sends only what an operator would have seen so far.
 
 mod backup;
 mod console;

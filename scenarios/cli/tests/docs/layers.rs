@@ -1,7 +1,7 @@
-//! In `sim`, `reports`, `scenarios` and `incident`, each folder uses only those before it.
+//! In `sim`, `reports`, `scenarios` and `operate`, each folder uses only those before it.
 //!
 //! A path must name its folder: `crate::log::trace`. The short paths of `lib.rs`, such as `crate::trace`, are for
-//! users' programs, and would hide which folder is used. Tests may use all folders, because many run a whole drill.
+//! other crates, and would hide which folder is used. Tests may use all folders, because many run a whole drill.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,36 +12,31 @@ const SIM: &str = "scenario log machine client judge director worlds";
 
 const REPORTS: &str = "text diagnostics statistics history results drawing experiments views";
 
-const SCENARIOS: &str = "drill run real_time steer layout import::read import::facts import::write diagnosis \
-    advice::change advice::rules advice::trial advice::script advice::repair advice::rehearsal advice::runbook \
+const SCENARIOS: &str = "drill run real_time steer layout advice::change advice::rules advice::trial advice::failures \
     builder experiments hunt";
 
-const INCIDENT: &str = "incident::read incident::timeline incident::wording incident::rules incident::answer incident::drill";
+const OPERATE: &str = "import::read import::facts import::write diagnosis \
+    advice::rules advice::script advice::repair advice::rehearsal advice::runbook \
+    incident::read incident::timeline incident::wording incident::rules incident::answer incident::drill";
 
 /// A diagnosis and the rules of advice simulate nothing, and only a drill that is to run is parsed.
-const NEVER: [(&str, &str); 4] = [
-    ("import::read", "layout"),
-    ("import::facts", "layout"),
-    ("diagnosis", "run"),
-    ("advice::rules", "run"),
+const NEVER: [(&str, &str); 5] = [
+    ("import::read", "redrill::layout"),
+    ("import::facts", "redrill::layout"),
+    ("diagnosis", "redrill::advice::trial"),
+    ("advice::rules", "redrill::advice::trial"),
+    ("advice::rules", "crate::run"),
 ];
-
-/// The views of released types belong to all layers.
-const RELEASED: &str = "released";
 
 /// The source of a crate, its layers, and the files beside them.
 const CRATES: [(&str, &str, &str); 4] = [
-    ("sim/src", SIM, "lib released"),
-    ("reports/src", REPORTS, "damaged_logs lib released sample"),
-    (
-        "scenarios/src",
-        SCENARIOS,
-        "lib old_names released import::tests import::paste_tests",
-    ),
+    ("sim/src", SIM, "lib"),
+    ("reports/src", REPORTS, "damaged_logs lib sample"),
+    ("scenarios/src", SCENARIOS, "internal lib"),
     (
         "scenarios/operate/src",
-        INCIDENT,
-        "lib findings verify incident::truth",
+        OPERATE,
+        "lib findings verify import::tests import::paste_tests incident::truth",
     ),
 ];
 
@@ -100,10 +95,11 @@ fn each_folder_uses_only_those_before_it() {
     for (source, layers, _) in CRATES {
         let layers = Vec::from_iter(layers.split(' '));
         for (layer, name) in layers.iter().enumerate() {
-            let mut allowed = [&layers[..=layer], &[RELEASED]].concat();
-            allowed.retain(|earlier| !NEVER.contains(&(name, earlier)));
+            let never = NEVER.iter().filter(|(folder, _)| folder == name);
             for (file, depth, code) in modules(&root().join(source), name, 1) {
-                let statements = forbidden(&code, &allowed, depth);
+                let mut statements = forbidden(&code, &layers[..=layer], depth);
+                let paths = never.clone().map(|(_, path)| *path);
+                statements.extend(paths.filter(|path| code.contains(path)));
                 found.extend(
                     statements
                         .iter()

@@ -127,7 +127,7 @@ fn a_healthy_reply_without_a_list_is_not_called_ok() {
 
 #[test]
 fn logs_and_a_list_in_one_paste_are_both_used() {
-    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents");
+    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operate/tests/incidents");
     let log = std::fs::read_to_string(logs.join("kill-redis-7.4/n4.log")).unwrap();
     let out = incident(
         &tempfile::tempdir().unwrap(),

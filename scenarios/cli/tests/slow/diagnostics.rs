@@ -18,9 +18,7 @@ fn codes<'a>(all: impl IntoIterator<Item = &'a Diagnostic>) -> Vec<String> {
 /// Those of `redrill check`.
 fn checked(drill: &str) -> Vec<String> {
     codes(
-        &Drill::parse(drill)
-            .unwrap()
-            .examine(&[])
+        &redrill_operate::rehearsal::survival(&Drill::parse(drill).unwrap(), &[])
             .unwrap()
             .diagnostics,
     )

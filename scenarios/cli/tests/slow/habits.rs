@@ -131,9 +131,6 @@ fn options_have_the_same_name_and_form_in_all_commands() {
             .iter()
             .all(|name| with_login.contains(name))
     );
-    for old in ["--slo", "--require", "--from <N>"] {
-        assert_eq!(with(old), [""; 0], "{old}");
-    }
 }
 
 #[test]
@@ -446,15 +443,17 @@ fn a_result_replaces_the_last_one_unless_that_was_edited() {
 }
 
 #[test]
-fn the_result_of_an_old_release_is_replaced_and_keeps_a_copy() {
+fn a_result_without_the_hashes_of_its_files_is_not_replaced() {
     let folder = Folder::new();
     folder.write(
         "out/summary.json",
         include_str!("../released/f0006c0/run/summary.json"),
     );
     folder.write("out/timeline.svg", "old");
-    assert_eq!(folder.run("run mine.toml --out out").code, 0);
-    assert_eq!(folder.read("out/.redrill/timeline.svg.old"), "old");
+    let done = folder.run("run mine.toml --out out");
+    assert_eq!(done.code, 2, "{}", done.err);
+    assert!(done.err.contains("another --out"), "{}", done.err);
+    assert_eq!(folder.read("out/timeline.svg"), "old");
 }
 
 #[test]

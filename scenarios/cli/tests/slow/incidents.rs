@@ -16,7 +16,7 @@ const PAUSED: &str = "stall-valkey-9.0";
 /// A folder with `logs`, each changed by `change`, and clusters with three node-timeouts.
 fn with_logs(name: &str, change: impl Fn(String) -> String) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
-    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents");
+    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operate/tests/incidents");
     fs::create_dir(folder.path().join("logs")).unwrap();
     for file in fs::read_dir(logs.join(name)).unwrap() {
         let file = file.unwrap();

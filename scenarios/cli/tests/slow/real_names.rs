@@ -37,7 +37,7 @@ impl Folder {
 
 /// In these logs, node 1 is killed, and its replica 4 takes over.
 fn log(node: usize) -> String {
-    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents");
+    let logs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../operate/tests/incidents");
     fs::read_to_string(logs.join(format!("kill-redis-7.4/n{node}.log"))).unwrap()
 }
 

@@ -180,7 +180,7 @@ fn a_runbook_cuts_hosts_with_a_firewall_but_not_nodes_of_one_host() {
 #[test]
 fn the_logs_of_a_real_kill_fit_that_drill_and_not_one_without_a_failover() {
     let logs =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents/kill-redis-7.4");
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../operate/tests/incidents/kill-redis-7.4");
     let against = |drill: &str| {
         let folder = tempfile::tempdir().unwrap();
         redrill(

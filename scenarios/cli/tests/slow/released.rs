@@ -9,12 +9,16 @@ use serde_json::Value;
 use tempfile::TempDir;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
-const VERSIONS: [&str; 8] = [
+const VERSIONS: [&str; 9] = [
     "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890", "52fb1f63", "b51e8f07",
+    "966228f6",
 ];
 
 /// Their event logs contain neither what the drill expects, nor the versions of the data.
 const WITH_OLD_LOGS: [&str; 2] = ["f0006c0", "7bddc28"];
+
+/// A new file has today's version. Its runs have `outages` in place of `unanswered`, which the manual never showed.
+const REPLACED: [&str; 2] = ["schema_version", "unanswered"];
 
 /// Up to 0.4, a gap counted as complete although clients had missed a part of the outage.
 const LOWER_BOUNDS: [&str; 2] = ["read_gap_is_open", "write_gap_is_open"];
@@ -60,7 +64,8 @@ fn json(folder: &TempDir, file: &str) -> Value {
 fn assert_contains(new: &Value, old: &Value, except: &[&str]) {
     match (new, old) {
         (Value::Object(new), Value::Object(old)) => {
-            for (key, old) in old.iter().filter(|it| !except.contains(&it.0.as_str())) {
+            let may_differ = |key: &str| except.contains(&key) || REPLACED.contains(&key);
+            for (key, old) in old.iter().filter(|(key, _)| !may_differ(key)) {
                 let new = new.get(key).unwrap_or(&Value::Null);
                 match old.is_object() || old.is_array() {
                     true => assert_contains(new, old, except),
@@ -85,7 +90,7 @@ fn a_finished_sweep_is_shown_completely() {
         let old = json(&folder, "sweep/sweep.json");
         let (sweep, seeds) = match version {
             "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
-            "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" => (SWEEP.to_owned(), 6),
+            "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" | "966228f6" => (SWEEP.to_owned(), 6),
             _ => (SWEEP.to_owned(), 4),
         };
         let done = run(&folder, &format!("{sweep} {seeds} --out sweep"));
@@ -111,7 +116,10 @@ fn a_finished_sweep_is_shown_completely() {
 fn assert_same_types(new: &Value, old: &Value, path: &str) {
     match old {
         Value::Object(old) => {
-            for (key, old) in old {
+            for (key, old) in old
+                .iter()
+                .filter(|(key, _)| !REPLACED.contains(&key.as_str()))
+            {
                 assert_same_types(&new[key], old, &format!("{path}.{key}"));
             }
         }
@@ -141,7 +149,7 @@ fn a_new_sweep_has_a_value_wherever_an_old_one_had_one() {
     });
     for version in VERSIONS {
         let new = match version {
-            "d7513af2" | "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" => &larger,
+            "d7513af2" | "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" | "966228f6" => &larger,
             _ => &new,
         };
         assert_same_types(new, &json(&saved_by(version), "sweep/sweep.json"), version);
@@ -281,6 +289,8 @@ fn merged_parts_contain_everything_that_they_contained() {
         ("b51e8f07", "hunt", "hunt.json"),
         ("b51e8f07", "tuning", "tuning.json"),
         ("b51e8f07", "search", "search.json"),
+        ("966228f6", "sweep", "sweep.json"),
+        ("966228f6", "hunt", "hunt.json"),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("merge {part} --out merged"));
@@ -338,6 +348,7 @@ fn an_event_log_with_expectations_gives_the_same_measures_and_verdict() {
         ("52fb1f63", "run-client", 0),
         ("52fb1f63", "run-stale", 0),
         ("b51e8f07", "run-limited", 103),
+        ("966228f6", "run-each", 0),
     ] {
         let folder = saved_by(version);
         let done = run(&folder, &format!("replay {saved} --out again"));
@@ -557,7 +568,7 @@ fn conditions_first(incident: &Value) -> Value {
 fn an_incident_has_the_fields_that_it_had() {
     let folder = saved_by("52fb1f63");
     let logs =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/tests/incidents/kill-redis-7.4");
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../operate/tests/incidents/kill-redis-7.4");
     let [of_list, _] = [
         ("dead-master.txt", "incident.json"),
         (logs.to_str().unwrap(), "incident-logs.json"),

@@ -162,7 +162,7 @@ fn json_contains_all_phases_of_a_failover() {
     let folder = folder_with(KILL);
     let done = redrill(folder.path(), &["run", "kill.toml", "--format", "json"]);
     let summary = json(&done);
-    assert_eq!(summary["schema_version"], 2);
+    assert_eq!(summary["schema_version"], 5);
     assert_eq!(summary["drill"], "kill");
     let run = &summary["runs"][0];
     assert_eq!(run["verdict"], "valid");

@@ -7,7 +7,7 @@ use redrill::internal::Runner;
 use redrill_reports::statistics::{Count, Interval, Sample};
 use redrill_sim::scenario::{Measure, Scenario};
 use redrill_sim::trace::Evidence;
-use redrill_sim::{RunError, WorldKind, in_parallel};
+use redrill_sim::{RunError, WorldKind};
 
 use super::observation::{Observation, Quantity, tolerance};
 use super::{Comparison, Estimate, Row, SCHEMA_VERSION};

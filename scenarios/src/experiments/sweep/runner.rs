@@ -9,7 +9,7 @@ use redrill_reports::sweep::{
     Sweep as SweepResult, SweepData, table,
 };
 use redrill_sim::trace::SIMULATION;
-use redrill_sim::{RunError, in_parallel, run};
+use redrill_sim::{RunError, run};
 
 use super::journal::{Finished, JournalError};
 use super::plan::{PlannedConfiguration, Sweep};

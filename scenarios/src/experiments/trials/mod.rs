@@ -9,12 +9,12 @@ mod scale;
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 use redrill_reports::saved::{BadResults, check_version};
 use redrill_reports::search::{Line, Trial, Trials};
+use redrill_sim::RunError;
 use redrill_sim::trace::SIMULATION;
-use redrill_sim::{RunError, in_parallel};
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

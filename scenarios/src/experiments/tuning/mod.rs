@@ -7,7 +7,6 @@ mod known_pauses;
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use redrill_reports::search::{Line, Point, Trial};
 use redrill_reports::sweep::NODE_TIMEOUT;
@@ -15,8 +14,8 @@ use redrill_reports::tuning::{
     Experiment, Ignored, KnownPause, Needs, SCHEMA_VERSION, Spread, Tuning, TuningData,
     is_stopped_by_probe,
 };
+use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
-use redrill_sim::{WorldKind, in_parallel};
 
 use super::sweep::SweepError;
 use super::trials::{self, Bench, Halt, Key, Level, Scale, Seeds, Watch};

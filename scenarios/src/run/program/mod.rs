@@ -1,4 +1,10 @@
 //! A function of a test that runs as a process, like the program of `--client`.
+//!
+//! 1. **Name.** `redrill_hooks` puts the address of the function into a variable. A process of the test program with that variable
+//!    runs the function in place of `main`, so no line of the test runs twice.
+//! 2. **Start.** The tracer starts that process for each seed. `child` turns an error or a panic into an exit code.
+//! 3. **Or fall back.** Without a tracer, `real_time::stage` moves the nodes to real ports. An async client starts the process, and
+//!    proxies its connections as in `redrill serve`.
 
 mod child;
 mod cluster;

@@ -285,10 +285,6 @@ fn the_saved_log_and_the_saved_summary_keep_the_subject() {
     let trace = trace_io::read(&log.into_inner().unwrap()[..]).unwrap();
     let summary = saved::summary(serde_json::to_value(&outcome.summary).unwrap()).unwrap();
     assert_eq!(
-        (trace.header.schema_version, summary.schema_version),
-        (7, 4)
-    );
-    assert_eq!(
         redrill::internal::replay(&trace, "", &|_| ())
             .summary
             .all_expectations(),

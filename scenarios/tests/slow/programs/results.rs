@@ -585,18 +585,6 @@ fn a_common_prefix_stream_or_key_does_not_hide_a_dead_worker() {
 }
 
 #[test]
-fn only_a_log_with_a_qualifier_has_version_6() {
-    for (commands, version) in [(&["INCR b"], 5), (&["XACK b mail 1"], 6)] {
-        let drill = with_change_of_commands(commands, commands);
-        let written = Mutex::new(0);
-        let outcome = drill
-            .simulate(&|run| *written.lock().unwrap() = run.trace.unwrap().header.schema_version);
-        outcome.unwrap().assert_valid();
-        assert_eq!(written.into_inner().unwrap(), version);
-    }
-}
-
-#[test]
 fn a_failed_write_counts_until_the_end_only_if_the_program_still_needs_its_shard() {
     let waited_ms = |after| {
         let stall = "step=[{ at = '1s', stall = 'm1', for = '1500ms', expect = 'no-failover' }]";

@@ -12,7 +12,7 @@ use std::sync::Mutex;
 use rayon::prelude::*;
 use redrill::Drill;
 use redrill_reports::measures::Story;
-use redrill_reports::summary::{Asker, Summary};
+use redrill_reports::summary::{Asker, Label, Reader, Summary};
 use serde::Deserialize;
 
 use self::templates::Templates;
@@ -52,7 +52,8 @@ impl Example {
     fn texts(&self) -> Vec<String> {
         let [first, end] = self.seeds.unwrap_or([0, 1]);
         let of_key = Mutex::new(Vec::new());
-        let outcome = self.drill().seeds(first..end).jobs(1).simulate(&|run| {
+        let drill = self.drill().with_repairs(redrill_operate::add_repair);
+        let outcome = drill.seeds(first..end).jobs(1).simulate(&|run| {
             let story = self.key.as_ref().and_then(|key| run.story_of_key(key));
             of_key
                 .lock()
@@ -104,6 +105,13 @@ fn each_kind_of_sentence_has_an_example_from_a_run() {
         "programs",
         programs::summaries().iter().flat_map(texts).collect(),
     ));
+    let of_test = examples["master-loses-its-files"].drill().seed(0);
+    let answer = of_test.simulate(&|_| ()).unwrap().summary.answer(Asker {
+        reader: Reader::OfTest,
+        ..Asker::default()
+    });
+    let to_do = answer.sentences_of(Label::ToDo).map(|it| it.text.clone());
+    said.push(("a test", to_do.collect()));
     let mut templates = Templates::read("../reports/src/results/words");
     for (drill, texts) in &said {
         texts

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
-use redrill::Drill;
-use redrill::reports::expectations::EvaluatedExpectation;
+use rayon::prelude::*;
 use redrill::sim::scenario::AnyMeasure;
+use redrill::{Drill, EvaluatedExpectation};
 use redrill_testing::Generated;
 
 use shop::{Count, KEY, Library, Settings};
@@ -75,9 +75,7 @@ fn draw(seed: u64) -> (Settings, String) {
     (settings, drill)
 }
 
-type Measured<'a> = &'a EvaluatedExpectation<AnyMeasure>;
-
-fn of_gap(own: &Count, pause_ms: f64, gap: Measured<'_>) -> Verdict {
+fn of_gap(own: &Count, pause_ms: f64, gap: &EvaluatedExpectation) -> Verdict {
     let times = own.confirmed.iter().map(|(_, at_ms)| *at_ms);
     let mut times = Vec::from_iter(times.filter(|at_ms| *at_ms < DRILL_MS));
     let open_ms = DRILL_MS - times.last().unwrap_or(&0.0);
@@ -98,7 +96,7 @@ fn of_gap(own: &Count, pause_ms: f64, gap: Measured<'_>) -> Verdict {
     }
 }
 
-fn of_losses(own: &Count, lost: Measured<'_>) -> Verdict {
+fn of_losses(own: &Count, lost: &EvaluatedExpectation) -> Verdict {
     let confirmed = own.confirmed.iter();
     let own_lost = confirmed.filter(|(id, _)| !own.stored.contains(id)).count() as f64;
     match lost.measured.unwrap_or(0.0) {
@@ -108,7 +106,7 @@ fn of_losses(own: &Count, lost: Measured<'_>) -> Verdict {
     }
 }
 
-fn of_failures(own: &Count, failed: Measured<'_>) -> Verdict {
+fn of_failures(own: &Count, failed: &EvaluatedExpectation) -> Verdict {
     let has_failed = own.failures_ms.iter().any(|at_ms| *at_ms < DRILL_MS);
     match (failed.measured > Some(0.0), failed.at_least) {
         (false, true) if has_failed => Verdict::Bound("failures, of which it had some"),
@@ -122,7 +120,7 @@ fn judge(seed: u64, prints: bool) -> Verdict {
     let (settings, text) = draw(seed);
     let drill = Drill::parse(&text).unwrap().seed(seed);
     let outcome = drill.program_with("shop", settings, shop::run);
-    let outcome = outcome.simulate(&|_| ()).unwrap();
+    let outcome = outcome.run().unwrap();
     let own: Count = match outcome.values("shop") {
         Ok(mut values) => values.remove(&seed).unwrap(),
         Err(error) => panic!("{error}\n{outcome}"),
@@ -153,9 +151,8 @@ fn the_measures_of_a_program_agree_with_its_own_count() {
         test: "--manifest-path docs/examples/rust-services/Cargo.toml --test own_count",
     };
     let seeds = generated.seeds(0..40);
-    let jobs = std::thread::available_parallelism().map_or(1, usize::from);
-    let each = |index: usize| judge(seeds[index], seeds.len() == 1);
-    let verdicts = redrill::sim::in_parallel(seeds.len(), jobs, each).unwrap();
+    let each = seeds.par_iter().map(|seed| judge(*seed, seeds.len() == 1));
+    let verdicts: Vec<Verdict> = each.collect();
     let mut by_verdict = BTreeMap::<Verdict, Vec<u64>>::new();
     for (seed, verdict) in seeds.iter().zip(verdicts) {
         by_verdict.entry(verdict).or_default().push(*seed);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
-use redrill_sim::scenario::{Measure, Statistic};
+use redrill_sim::scenario::Statistic;
 
 use super::{Assessment, Shown};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};

@@ -28,11 +28,6 @@ fn a_master_with_keys_in_the_slots_of_another_breaks_slot_coverage() {
     let printed = drill.ends_with(102, &SHORT);
     let wanted = "m1 keeps keys in slot 6657, which it gives to m2";
     assert!(printed.contains(wanted), "{printed}");
-    assert!(
-        drill
-            .read("o/events.ndjson")
-            .contains("\"schema-version\":5")
-    );
 }
 
 /// The event log if the servers take `GET key` for another command of one or two words.

@@ -102,7 +102,7 @@ fn operations(trace: &Trace) -> impl Iterator<Item = (u64, &Operation)> {
 /// For each operation, by client and number: when it was due, its key, and the written value.
 fn load(trace: &Trace) -> BTreeMap<(u16, u32), (u64, u64, Option<u64>)> {
     operations(trace)
-        .map(|(_, it)| ((it.client, it.number), (it.issued_us, it.key, it.write)))
+        .map(|(_, it)| ((it.client, it.number), (it.issued_us, it.key, it.write())))
         .collect()
 }
 

@@ -59,11 +59,11 @@ mod tests {
                 .map(|all| Vec::from_iter(all.iter().map(|it| (it.bound_ms, it.is_inclusive))))
         };
         assert_eq!(
-            read("outage<30s, loss = 0"),
+            read("outage<30s, loss <= 0"),
             Ok(vec![(30_000.0, false), (0.0, true)])
         );
-        assert_eq!(read("loss == none"), read("lost-acked-writes count == 0"));
-        assert_eq!(read("loss max = 0"), Ok(vec![(0.0, true)]));
+        assert_eq!(read("loss <= 0"), read("lost-acked-writes count == 0"));
+        assert_eq!(read("loss max <= 0"), Ok(vec![(0.0, true)]));
         for wrong in ["", "outage > 3s", "outage < 30", "latency < 1s", "loss < 0"] {
             assert!(read(wrong).is_err(), "{wrong}");
         }

@@ -34,8 +34,8 @@ use redrill::advice::failures::Subject;
 use redrill::advice::failures::bench::{Bench, Tested};
 use redrill::drill::Condition;
 use redrill::drill::node_patterns::ZoneRule;
-use redrill::drill::units::duration_text;
 use redrill::layout::Layout;
+use redrill_sim::words::duration_text;
 
 pub use limits::parse_limits;
 pub use survival::{Survival, survival};

@@ -3,9 +3,7 @@
 use redrill::Drill;
 use redrill::drill::node_patterns::ZoneRule;
 use redrill::internal::Runner;
-use redrill_reports::diagnostics::{
-    Block, Diagnostic, RealNames, Section, Sentence, View, sentence,
-};
+use redrill_reports::diagnostics::{Block, Diagnostic, RealNames, Section, Sentence, sentence};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::table::{Side, Table};
@@ -43,14 +41,6 @@ pub struct Survival {
     pub is_tried: bool,
     /// The table has them already.
     pub real_names: RealNames,
-}
-
-impl Survival {
-    pub(crate) fn text(mut self) -> String {
-        let sentences = self.diagnostics.iter().map(Diagnostic::paragraph);
-        self.table.blocks.extend(sentences.map(Block::Sentences));
-        self.table.text(View::default())
-    }
 }
 
 /// Short runs of the built-in nodes with each node, host and zone that could fail. Nodes with the same address share a host;

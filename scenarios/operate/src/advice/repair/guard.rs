@@ -7,7 +7,7 @@ use redrill_reports::diagnostics::NextStep;
 
 use crate::import::facts::copies::ShardCopy;
 use crate::import::facts::imported::Imported;
-use redrill::advice::change::chore::{Chore, Kind};
+use redrill::advice::change::chore::Kind;
 
 #[derive(Clone, Default, Debug)]
 pub(super) enum Guard {

@@ -21,9 +21,9 @@ use redrill_reports::lead::Spread;
 use redrill_reports::measures::Measures;
 use redrill_reports::summary::{Assessment, Invocation, Issue, command_line};
 use redrill_reports::text::rough_time;
+use redrill_sim::RunError;
 use redrill_sim::scenario::{Scenario, Selector, StepAction, Trigger};
 use redrill_sim::trace::{Event, FaultTargets, Phase, Trace};
-use redrill_sim::{RunError, in_parallel};
 use rustc_hash::FxHashSet;
 
 use crate::advice::script::shell::Shell;

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use redrill_node::NodeId;
 use redrill_node::nodes_conf::NodesConfError;
 
-use super::passwords;
 use redrill::drill::InvalidDrill;
 use redrill::drill::deployment_file::DeploymentFile;
 

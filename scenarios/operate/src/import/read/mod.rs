@@ -20,6 +20,6 @@ pub(crate) mod pasted;
 pub(crate) mod settings;
 mod shards;
 mod short_ids;
-pub mod slow_log;
+pub(crate) mod slow_log;
 pub(crate) mod source;
 mod wrapped;

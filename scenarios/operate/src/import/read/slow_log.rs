@@ -8,10 +8,10 @@ use std::ops::Range;
 use super::config_file::{unquoted, without_prefix};
 
 /// Unix times from 2001 to 2096.
-pub const TIMES_S: Range<i64> = 1_000_000_000..4_000_000_000;
+pub(crate) const TIMES_S: Range<i64> = 1_000_000_000..4_000_000_000;
 
 /// A server keeps 32 words of a command. The client and its name follow.
-pub const MOST_WORDS: usize = 34;
+pub(crate) const MOST_WORDS: usize = 34;
 
 /// The words of commands can look like ids or settings. Their lines become empty, so that all others keep their numbers.
 pub(super) fn without_commands(text: &str) -> String {
@@ -52,7 +52,7 @@ fn command_of_entry(lines: &[&str]) -> Option<Range<usize>> {
 
 /// People hide addresses, as in `x.x.x.x:5123`.
 #[must_use]
-pub fn is_client(word: &str) -> bool {
+pub(crate) fn is_client(word: &str) -> bool {
     let Some((host, port)) = word.rsplit_once(':') else {
         return false;
     };

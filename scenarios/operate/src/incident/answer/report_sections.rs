@@ -11,6 +11,7 @@ use redrill_sim::server_lines::words::Said;
 use redrill_sim::trace::Trace;
 
 use super::events_without_outage;
+use crate::diagnosis::rules::low_node_timeout::low_node_timeout;
 use crate::incident::read::dates;
 use crate::incident::rules::rule_result::Finding;
 use crate::incident::timeline::analysis::{AFTER_MS, Analysis, BEFORE_MS};
@@ -192,7 +193,7 @@ impl Analysis {
         // With a list, the diagnosis of the nodes has it.
         if self.listed.is_empty() {
             let timeout = self.settings.get("cluster-node-timeout");
-            diagnostics.extend(timeout.and_then(crate::low_node_timeout));
+            diagnostics.extend(timeout.and_then(low_node_timeout));
         }
         diagnostics.extend(self.diagnose_warnings(&warnings.kept, episode.is_none()));
         diagnostics.extend(episode.map_or_else(

@@ -1,6 +1,8 @@
 //! What the user gives besides the logs: a node list, settings and options.
 
-use crate::import::{ImportError, NodeSettings, RealCluster};
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::error::ImportError;
+use crate::import::read::settings::NodeSettings;
 
 /// What is known besides the logs.
 #[derive(Clone, Debug, Default)]

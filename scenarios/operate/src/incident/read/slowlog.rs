@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use crate::slow_log::{MOST_WORDS, TIMES_S, is_client};
+use crate::import::read::slow_log::{MOST_WORDS, TIMES_S, is_client};
 use redrill_node::{Word, key_of_command};
 
 const LONGEST_NAME: usize = 32;

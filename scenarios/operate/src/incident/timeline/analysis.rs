@@ -1,6 +1,7 @@
 //! Everything that follows from the logs.
 
-use crate::import::{NodeSettings, RealCluster};
+use crate::import::facts::real_cluster::RealCluster;
+use crate::import::read::settings::NodeSettings;
 use redrill_node::SavedNode;
 
 use super::lines_about_nodes::{self, is_mark};

@@ -41,8 +41,8 @@ use directives::Directives;
 use matching::Member;
 use object::Fields;
 use pods::Pod;
+use redrill::drill::InvalidDrill;
 use redrill::drill::deployment_file::DeploymentFile;
-use redrill::drill::{Diagnostic, InvalidDrill};
 
 /// The objects of a file. It is not `Debug`, because they contain secrets.
 pub struct Kubernetes {
