@@ -4,6 +4,7 @@
 #![cfg_attr(not(feature = "command"), allow(dead_code, unused_imports))]
 
 pub mod diagnostics;
+pub mod document;
 mod drawing;
 #[cfg(feature = "experiments")]
 mod experiments;

@@ -78,14 +78,14 @@ fn a_master_that_keeps_the_writes_of_its_clients_is_serving() {
     let split = |time| format!("at = '3s'; partition = [['m1', 'c1'], 'rest']; for = '{time}'");
     let short = run("", &[&split("1500ms")]);
     assert_eq!(measures(&short).coverage_gap_ms, 0.0);
-    assert!(short.markdown().contains("Writes lost? no"));
+    assert!(short.markdown().contains("**Writes lost?** no"));
     let long = run("", &[&split("10s")]);
     assert_eq!(measures(&long).outages[0].from_ms, 3000.0);
     assert!(
         long.markdown().contains("m1 keeps answering OK")
             && !short.markdown().contains("keeps answering")
     );
-    assert!(long.markdown().contains("Writes lost? yes"));
+    assert!(long.markdown().contains("**Writes lost?** yes"));
 }
 
 #[test]

@@ -2,9 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{RealNames, Sentence};
+use super::Sentence;
 use crate::text::grouped;
-use crate::text::table::Side;
+use crate::text::table::{Side, Table};
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -34,12 +34,6 @@ pub struct CopyRow {
     pub remark: Option<String>,
 }
 
-/// The cells of some rows. A column that no row needs is left out.
-pub(crate) struct CopyTable {
-    pub(crate) columns: Vec<(&'static str, Side)>,
-    pub(crate) rows: Vec<Vec<String>>,
-}
-
 const COLUMNS: [(&str, Side); 9] = [
     ("copy on", Side::Left),
     ("role", Side::Left),
@@ -52,25 +46,21 @@ const COLUMNS: [(&str, Side); 9] = [
     ("", Side::Left),
 ];
 
-impl CopyTable {
-    pub(crate) fn new(copies: &[&CopyRow], names: &RealNames) -> Self {
-        let cells: Vec<_> = copies
-            .iter()
-            .map(|copy| copy.cells(copies, names))
-            .collect();
+impl CopyRow {
+    /// A column that no row needs is left out.
+    pub(crate) fn table(copies: &[&Self]) -> Table<Sentence> {
+        let cells: Vec<_> = copies.iter().map(|copy| copy.cells(copies)).collect();
         let used =
             (0..COLUMNS.len()).filter(|column| cells.iter().any(|row| !row[*column].is_empty()));
         let used: Vec<usize> = used.collect();
-        let row = |all: &[String; 9]| used.iter().map(|column| all[*column].clone()).collect();
-        Self {
-            columns: used.iter().map(|column| COLUMNS[*column]).collect(),
-            rows: cells.iter().map(row).collect(),
+        let mut table = Table::new(&Vec::from_iter(used.iter().map(|column| COLUMNS[*column])));
+        for row in &cells {
+            table.row(used.iter().map(|column| row[*column].clone()).collect());
         }
+        table
     }
-}
 
-impl CopyRow {
-    fn cells(&self, all: &[&Self], names: &RealNames) -> [String; 9] {
+    fn cells(&self, all: &[&Self]) -> Vec<Sentence> {
         let siblings = || all.iter().filter(|other| other.shard == self.shard);
         let mut histories = siblings().filter_map(|other| other.history.as_ref());
         let has_other_history = histories.any(|other| Some(other) != self.history.as_ref());
@@ -92,8 +82,7 @@ impl CopyRow {
         } else {
             None
         };
-        [
-            self.node.shown(names),
+        let cells = [
             self.role.clone(),
             self.place.clone(),
             self.keys.map_or_else(|| "?".to_owned(), grouped),
@@ -102,6 +91,8 @@ impl CopyRow {
             self.appended_bytes.map(grouped).unwrap_or_default(),
             saved.unwrap_or_default().to_owned(),
             last.join(", "),
-        ]
+        ];
+        let cells = cells.into_iter().map(Sentence::from);
+        [self.node.clone()].into_iter().chain(cells).collect()
     }
 }

@@ -1,27 +1,22 @@
 //! What redrill has concluded about a cluster, as data: what is wrong, how we know, what follows, and what to do.
 //!
-//! A command collects [`Diagnostic`]s into an [`Answer`], and assembles no text of its own. `terminal`, the pages and JSON
-//! each have one renderer. A result gets short because the renderer selects fields, so the field that a sentence is in
-//! decides whether people see it. The renderer never leaves out `cautions`.
+//! A command collects [`Diagnostic`]s into an [`Answer`], and assembles no text of its own. `document` turns that into
+//! blocks. A result gets short because that selects fields, so the field that a sentence is in decides whether people see it.
+//! `cautions` are never left out.
 
 pub mod codes;
 mod copies;
 pub mod naming;
 mod real_names;
 mod sentence;
-mod terminal;
-#[cfg(test)]
-mod tests;
 
 use serde::{Deserialize, Serialize};
 
 use crate::text::counted;
 pub use codes::Code;
 pub use copies::CopyRow;
-pub(crate) use copies::CopyTable;
 pub use real_names::RealNames;
-pub use sentence::{Argument, Draft, Sentence, sentence};
-pub use terminal::{Block, Screen, Section, View, WrittenFile};
+pub use sentence::{Argument, Draft, Sentence, Tone, sentence};
 
 /// In the order in which people read them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -208,7 +203,7 @@ impl Diagnostic {
             .chain(of_copies)
     }
 
-    /// All its sentences in one paragraph, for the comments of drills and for released fields that hold text.
+    /// All its sentences in one paragraph, for the comments of drills and for fields that hold text.
     #[must_use]
     pub fn paragraph(&self) -> Sentence {
         let mut sentences = vec![sentence!("{}.", self.title)];
@@ -305,7 +300,7 @@ impl Answer {
     }
 
     /// The worst diagnostic, if it has an impact.
-    fn outage(&self) -> Option<(&Sentence, &Diagnostic)> {
+    pub(crate) fn outage(&self) -> Option<(&Sentence, &Diagnostic)> {
         let worst = self.diagnostics.first()?;
         Some((worst.impact.as_ref()?, worst))
     }

@@ -3,6 +3,7 @@
 //! An import names nodes by their roles, so `r1` is another node after a failover. Drills and JSON need these names, and
 //! people need the real ones. A [`Sentence`] has no `Display`, so that `format!` cannot choose between them by accident.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::fmt::{self, Display, Write};
 use std::hash::{Hash, Hasher};
@@ -20,6 +21,7 @@ pub struct Sentence(Vec<Part>);
 #[derive(Clone)]
 enum Part {
     Text(String),
+    Toned(Tone, String),
     /// By its name in the drill.
     Node(String),
     /// It follows its node in brackets, unless it is the name of that node.
@@ -32,6 +34,15 @@ enum Part {
         in_drill: String,
         real: String,
     },
+}
+
+/// How some words stand out. It is a colour in terminals and on pages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Tone {
+    Strong,
+    Good,
+    Doubt,
+    Bad,
 }
 
 /// Like `format!`, but the arguments after the template can be [`Sentence`]s. A variable that the template names, as in
@@ -51,6 +62,16 @@ impl Sentence {
     #[must_use]
     pub fn node(name: impl AsRef<str>) -> Self {
         Self(vec![Part::Node(name.as_ref().to_owned())])
+    }
+
+    #[must_use]
+    pub fn toned(tone: Tone, words: impl Into<String>) -> Self {
+        Self(vec![Part::Toned(tone, words.into())])
+    }
+
+    /// That of its first words.
+    pub(crate) fn tone(&self) -> Option<Tone> {
+        self.0.first()?.tone()
     }
 
     /// Such as `m1, m2 and m3`.
@@ -96,21 +117,19 @@ impl Sentence {
     /// For people.
     #[must_use]
     pub fn shown(&self, names: &RealNames) -> String {
-        let mut shown = String::new();
-        for part in &self.0 {
-            match part {
-                Part::Text(text) => shown += text,
-                Part::Node(name) => shown += names.of(name),
-                Part::Address { node, address } if names.of(node) == address => {}
-                Part::Address { address, .. } => shown += &format!(" ({address})"),
-                Part::Quote { real, .. } if names.shows_all() => shown += real,
-                Part::Quote { in_drill, .. } => shown += in_drill,
-            }
-        }
-        shown
+        self.0.iter().map(|part| part.shown(names)).collect()
     }
 
-    /// With the names of the drill: for drills, JSON and released types.
+    /// The same in pieces of one tone each.
+    pub(crate) fn spans(&self, names: &RealNames) -> impl Iterator<Item = (Option<Tone>, String)> {
+        let spans = self.0.chunk_by(|one, next| one.tone() == next.tone());
+        spans.map(|parts| {
+            let words = parts.iter().map(|part| part.shown(names));
+            (parts[0].tone(), words.collect())
+        })
+    }
+
+    /// With the names of the drill: for drills and JSON.
     #[must_use]
     pub fn in_drill(&self) -> String {
         self.shown(&RealNames::default())
@@ -151,9 +170,27 @@ impl Sentence {
 }
 
 impl Part {
+    fn shown<'a>(&'a self, names: &'a RealNames) -> Cow<'a, str> {
+        match self {
+            Self::Text(text) | Self::Toned(_, text) => text.into(),
+            Self::Node(name) => names.of(name).into(),
+            Self::Address { node, address } if names.of(node) == address => "".into(),
+            Self::Address { address, .. } => format!(" ({address})").into(),
+            Self::Quote { real, .. } if names.shows_all() => real.into(),
+            Self::Quote { in_drill, .. } => in_drill.into(),
+        }
+    }
+
+    const fn tone(&self) -> Option<Tone> {
+        let Self::Toned(tone, _) = self else {
+            return None;
+        };
+        Some(*tone)
+    }
+
     fn texts_mut(&mut self) -> Vec<&mut String> {
         match self {
-            Self::Text(text) | Self::Node(text) => vec![text],
+            Self::Text(text) | Self::Toned(_, text) | Self::Node(text) => vec![text],
             Self::Address { node, address } => vec![node, address],
             Self::Quote { in_drill, real } => vec![in_drill, real],
         }

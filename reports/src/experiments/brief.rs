@@ -1,34 +1,22 @@
 //! The words of a search or a tuning, for the terminal and for its page.
 
 use super::trials::{Trials, unseen_share};
+use crate::diagnostics::{Sentence, Tone};
+use crate::document::{Block, Document, Section};
 use crate::results::summary::DrillOutcome;
-use crate::text::escape::printable;
-use crate::text::table::{Side, Table};
-use crate::text::{TERMINAL_WIDTH, counted, paint, wrapped};
+use crate::text::counted;
 
 /// A result that fits on a screen.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Debug)]
 pub struct Brief {
     /// What was simulated, such as the name of the drill.
     pub(crate) name: String,
     pub(crate) outcome: DrillOutcome,
     /// The answer, in a sentence or two.
     pub(crate) headline: String,
+    /// Each is a section of its own.
     pub(crate) blocks: Vec<Block>,
-    /// The terminal has them only with `--details`.
     pub(crate) details: Vec<Block>,
-}
-
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Block {
-    /// Each one begins a line.
-    Sentences(Vec<String>),
-    Table {
-        columns: Vec<(String, Side)>,
-        rows: Vec<Vec<String>>,
-    },
-    /// Each command with what it shows. Commands are never wrapped.
-    Commands(Vec<(String, String)>),
 }
 
 impl Brief {
@@ -37,53 +25,37 @@ impl Brief {
         self.outcome
     }
 
-    /// At most 80 columns wide, except for commands.
     #[must_use]
     pub fn text(&self, color: bool, details: bool) -> String {
-        let colour = match self.outcome {
-            DrillOutcome::Pass => "green.bold",
-            DrillOutcome::Inconclusive | DrillOutcome::ExpectationMissed => "yellow.bold",
-            DrillOutcome::InvariantBroken => "red.bold",
+        let tone = match self.outcome {
+            DrillOutcome::Pass => Tone::Good,
+            DrillOutcome::Inconclusive | DrillOutcome::ExpectationMissed => Tone::Doubt,
+            DrillOutcome::InvariantBroken => Tone::Bad,
         };
-        let headline = wrapped(&printable(&self.headline), TERMINAL_WIDTH);
+        let headline = Block::Paragraph(Sentence::toned(tone, &self.headline));
+        let mut document = self.below_headline(details);
+        document.sections.insert(0, Section::untitled([headline]));
+        document.text(color)
+    }
+
+    pub(crate) fn below_headline(&self, details: bool) -> Document {
         let details = self.details.iter().filter(|_| details);
-        let blocks = self.blocks.iter().chain(details);
-        let blocks: Vec<String> = blocks
-            .map(|block| printable(&block.text()).into())
-            .collect();
-        format!(
-            "{}\n\n{}",
-            paint(color, colour, &headline),
-            blocks.join("\n")
-        )
+        let blocks = self.blocks.iter().chain(details).cloned();
+        Document::new(blocks.map(|block| Section::untitled([block])))
     }
 }
 
-impl Block {
-    pub(crate) fn sentence(text: impl Into<String>) -> Self {
-        Self::Sentences(vec![text.into()])
-    }
+/// Indented, and each begins a line.
+pub(crate) fn paragraphs(texts: Vec<String>) -> Block {
+    Block::indented(texts.into_iter().map(Block::paragraph))
+}
 
-    fn text(&self) -> String {
-        let line = |text: &str| wrapped(&format!("  {text}"), TERMINAL_WIDTH) + "\n";
-        match self {
-            Self::Sentences(sentences) => sentences.iter().map(|text| line(text)).collect(),
-            Self::Table { columns, rows } => {
-                let columns = columns.iter().map(|(title, side)| (title.as_str(), *side));
-                let mut table = Table::new(&columns.collect::<Vec<_>>());
-                for row in rows {
-                    table.row(row.clone());
-                }
-                table.render_within(TERMINAL_WIDTH, "  ", 1)
-            }
-            Self::Commands(commands) => {
-                let commands = commands.iter();
-                commands
-                    .map(|(about, command)| format!("{}    {command}\n", line(about)))
-                    .collect()
-            }
-        }
-    }
+/// Each command below what it shows.
+pub(crate) fn commands(all: impl IntoIterator<Item = (String, String)>) -> Block {
+    Block::indented(all.into_iter().flat_map(|(about, command)| {
+        let command = Block::indented([Block::Code(command)]);
+        [Block::paragraph(about), command]
+    }))
 }
 
 /// Runs that broke an invariant or could not be judged, and missing parts.
@@ -96,10 +68,10 @@ pub(crate) fn troubles(trials: &Trials) -> Vec<Block> {
         let (point, run, count) = trials.first(outcome)?;
         let (count, why) = (counted(count as u64, "run"), run.why.as_deref()?);
         let about = format!("{count} {what}. The first: {why}");
-        Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
+        Some(commands([(about, point.repeat(run.seed))]))
     });
     let missing = trials.missing_parts().map(|missing| {
-        Block::sentence(format!(
+        Block::sentences(format!(
             "INCOMPLETE  {missing}; `redrill merge` combines the parts"
         ))
     });

@@ -5,11 +5,11 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnostics::{NextStep, RealNames, Sentence};
+use crate::document::{Block, Section};
 use crate::results::summary::command_line;
-use crate::text::{TERMINAL_WIDTH, wrapped};
 
 /// Said once wherever commands are printed.
-pub const HOW_TO_RUN: &str = "With a password, set REDISCLI_AUTH. Paste all lines at once: they stop by themselves if a \
+const HOW_TO_RUN: &str = "With a password, set REDISCLI_AUTH. Paste all lines at once: they stop by themselves if a \
                               command is refused or a wait takes too long.";
 
 /// A change that has been tried in the simulation.
@@ -60,16 +60,27 @@ impl Advice {
         instructions.next_step(file)
     }
 
-    /// For the terminal. `label` comes before the title, and has no indentation of its own.
+    /// The repair of a run. `file` is where its script is, if that was written.
     #[must_use]
-    pub fn text(&self, label: &str) -> String {
-        let line = |text: String| wrapped(&text, TERMINAL_WIDTH) + "\n";
-        let mut text = line(format!("  {label}{}.", self.title));
-        if !self.notes.is_empty() {
-            text += &line(format!("  {}", self.notes.join(" ")));
+    pub fn section(&self, file: Option<&Path>, details: bool) -> Section {
+        let mut step = self.next_step(file);
+        let notes = Sentence::join(std::mem::take(&mut step.details), " ");
+        // The notes can say what the script needs, so its command comes after them.
+        let commands = std::mem::take(&mut step.commands).into_iter();
+        let below_notes = [
+            Block::Paragraph(notes),
+            Block::indented(commands.map(Block::Command)),
+        ];
+        let mut blocks = vec![step.block(details), Block::indented(below_notes)];
+        if details || self.script.is_none() {
+            let lines = Block::indented([Block::Code(self.commands.join("\n"))]);
+            let how = Block::paragraph(format!(
+                "The same repair, to paste into a shell. {HOW_TO_RUN}"
+            ));
+            let title = "The commands with their checks, for a shell";
+            blocks.push(Block::indented([Block::Folded(title, vec![how, lines])]));
         }
-        text.extend(self.commands.iter().map(|it| format!("    {it}\n")));
-        text
+        Section::new("Repair", blocks)
     }
 
     /// The commands are indented, so that no text in them can end their block.

@@ -38,21 +38,9 @@ pub fn labelled(mut label: &str, text: &str) -> String {
         .collect()
 }
 
-/// Like [`labelled`], but a number of seconds stays on the line of its unit, and a seed on that of its number.
-pub(crate) fn labelled_with_times(label: &str, text: &str) -> String {
-    const JOINER: &str = "\u{a0}";
-    let mut joined = String::new();
-    for word in text.split(' ') {
-        let is_unit = matches!(word.trim_end_matches(['.', ',', ':']), "s" | "ms");
-        joined += match joined.chars().next_back() {
-            None => "",
-            Some('0'..='9') if is_unit => JOINER,
-            Some(_) if joined.ends_with(" seed") => JOINER,
-            Some(_) => " ",
-        };
-        joined += word;
-    }
-    labelled(label, &joined).replace(JOINER, " ")
+/// The time of an event, since the cluster had formed.
+pub(crate) fn clock(at_ms: f64) -> String {
+    format!("{:.1} s", at_ms / 1000.0)
 }
 
 /// Formats a duration in µs: `2.11 s`, `41 ms`, `0.3 ms`, `0 s`.

@@ -16,35 +16,58 @@ pub enum Side {
 
 /// A table. ANSI colour codes in cells do not count towards the width of a column.
 #[derive(Clone, Debug)]
-pub struct Table {
-    sides: Vec<Side>,
-    rows: Vec<Vec<String>>,
+pub struct Table<Cell = String> {
+    columns: Vec<(String, Side)>,
+    rows: Vec<Vec<Cell>>,
 }
 
-impl Table {
+impl<Cell> Table<Cell> {
     /// Creates a table with these columns. There is no title row if all titles are empty.
     #[must_use]
     pub fn new(columns: &[(&str, Side)]) -> Self {
-        let titles: Vec<String> = columns
-            .iter()
-            .map(|(title, _)| (*title).to_owned())
-            .collect();
-        let has_titles = titles.iter().any(|title| !title.is_empty());
+        let columns = columns.iter();
         Self {
-            sides: columns.iter().map(|(_, side)| *side).collect(),
-            rows: if has_titles { vec![titles] } else { Vec::new() },
+            columns: columns.map(|&(title, side)| (title.into(), side)).collect(),
+            rows: Vec::new(),
         }
     }
 
     /// Adds a row with one cell per column.
-    pub fn row(&mut self, cells: Vec<String>) {
+    pub fn row(&mut self, cells: Vec<Cell>) {
         self.rows.push(cells);
+    }
+
+    pub(crate) fn columns(&self) -> &[(String, Side)] {
+        &self.columns
+    }
+
+    pub(crate) fn rows(&self) -> &[Vec<Cell>] {
+        &self.rows
+    }
+
+    pub(crate) fn map<New>(self, convert: impl Fn(Cell) -> New) -> Table<New> {
+        let row = |cells: Vec<Cell>| cells.into_iter().map(&convert).collect();
+        Table {
+            columns: self.columns,
+            rows: self.rows.into_iter().map(row).collect(),
+        }
+    }
+}
+
+impl Table {
+    /// The titles, if there are any, and the rows.
+    fn lines(&self) -> impl Iterator<Item = Vec<&str>> {
+        let titles = Vec::from_iter(self.columns.iter().map(|(title, _)| title.as_str()));
+        let titles = Some(titles).filter(|all| all.iter().any(|title| !title.is_empty()));
+        let rows = self.rows.iter();
+        let rows = rows.map(|row| row.iter().map(String::as_str).collect());
+        titles.into_iter().chain(rows)
     }
 
     /// Renders the table. Each line starts with `indent` and has no trailing blanks.
     #[must_use]
     pub fn render(&self, indent: &str) -> String {
-        self.columns(indent, &self.widths(), &|_| true)
+        self.some_columns(indent, &self.widths(), &|_| true)
     }
 
     /// Renders the table in at most `width` columns, if possible. A table that is too wide is split
@@ -57,9 +80,9 @@ impl Table {
         let gaps = widths.len().saturating_sub(1);
         let whole = |_| true;
         if all + gaps * GAP.len() <= width {
-            return self.columns(indent, &widths, &whole);
+            return self.some_columns(indent, &widths, &whole);
         }
-        let has_names = keys == 1 && self.sides.first() == Some(&Side::Left);
+        let has_names = keys == 1 && matches!(self.columns[..], [(_, Side::Left), ..]);
         if has_names && all + gaps <= width {
             return self.with_gap(" ", indent, &widths, &whole);
         }
@@ -81,7 +104,7 @@ impl Table {
                 to += 1;
             }
             let shown = |column: usize| column < keys || (from..to).contains(&column);
-            tables.push(self.columns(indent, widths, &shown));
+            tables.push(self.some_columns(indent, widths, &shown));
             from = to;
         }
         tables.join("\n")
@@ -89,10 +112,10 @@ impl Table {
 
     /// Writes the first cell of each row on a line above the others.
     fn names_above(&self, indent: &str, widths: &[usize]) -> String {
-        let values = self.columns(&format!("{indent}  "), widths, &|column| column > 0);
+        let values = self.some_columns(&format!("{indent}  "), widths, &|column| column > 0);
         let mut text = String::new();
-        for (row, values) in self.rows.iter().zip(values.lines()) {
-            let name = row.first().map_or("", String::as_str);
+        for (row, values) in self.lines().zip(values.lines()) {
+            let name = row.first().copied().unwrap_or_default();
             if !name.is_empty() {
                 text.push_str(&format!("{indent}{name}\n"));
             }
@@ -104,16 +127,18 @@ impl Table {
     /// The width of each column.
     fn widths(&self) -> Vec<usize> {
         let width = |column: usize| {
-            let cells = self.rows.iter().filter_map(|row| row.get(column));
-            cells
-                .map(|cell| measure_text_width(cell))
-                .max()
-                .unwrap_or(0)
+            let cells = self.lines().filter_map(|row| row.get(column).copied());
+            cells.map(measure_text_width).max().unwrap_or(0)
         };
-        (0..self.sides.len()).map(width).collect()
+        (0..self.columns.len()).map(width).collect()
     }
 
-    fn columns(&self, indent: &str, widths: &[usize], shown: &dyn Fn(usize) -> bool) -> String {
+    fn some_columns(
+        &self,
+        indent: &str,
+        widths: &[usize],
+        shown: &dyn Fn(usize) -> bool,
+    ) -> String {
         self.with_gap(GAP, indent, widths, shown)
     }
 
@@ -125,11 +150,11 @@ impl Table {
         shown: &dyn Fn(usize) -> bool,
     ) -> String {
         let mut text = String::new();
-        for row in &self.rows {
-            let cells = row.iter().zip(widths).zip(&self.sides).enumerate();
+        for row in self.lines() {
+            let cells = row.iter().zip(widths).zip(&self.columns).enumerate();
             let cells = cells.filter(|(column, _)| shown(*column));
             let cells: Vec<String> = cells
-                .map(|(_, ((cell, width), side))| {
+                .map(|(_, ((cell, width), (_, side)))| {
                     let blanks = " ".repeat(width.saturating_sub(measure_text_width(cell)));
                     match side {
                         Side::Left => format!("{cell}{blanks}"),

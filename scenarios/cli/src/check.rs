@@ -6,7 +6,8 @@ use redrill::{Drill, RealServers, RunDrillError};
 use redrill_node::ServerVersion;
 use redrill_operate::import::ZoneRule;
 use redrill_operate::rehearsal::Survival;
-use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section, Severity, codes};
+use redrill_reports::diagnostics::{Answer, Diagnostic, Severity, codes};
+use redrill_reports::document::{Block, Screen, Section};
 use redrill_sim::RunError;
 use redrill_sim::words::list;
 use serde_json::{Value, json};
@@ -245,10 +246,7 @@ fn screen(drill: &Drill, survival: Survival, imported: Option<&Imported>) -> Scr
         );
         table.blocks.push(Block::sentences(note));
     }
-    let description = Section::new(
-        "",
-        [Block::Lines(format!("{}\n", drill.describe().trim_end()))],
-    );
+    let description = Section::untitled([Block::Code(drill.describe().trim_end().to_owned())]);
     if imported.is_none() {
         screen.sections = vec![description, table];
     } else if screen.answer.with_severity(Severity::Down).next().is_some() {

@@ -230,7 +230,7 @@ pub(crate) fn write_chart(chart: &Chart, folder: &Path) -> Result<(), String> {
     write(&path.with_extension("png"), &png)
 }
 
-/// A sweep as JSON. [`Sweep`] is a released type, so newer fields are here.
+/// A sweep as JSON, with what programs would otherwise have to derive from its runs.
 #[derive(serde::Serialize)]
 pub(crate) struct SweepJson<'a> {
     #[serde(flatten)]

@@ -12,7 +12,7 @@ use console::Term;
 use redrill::InvalidDrill;
 use redrill::internal::Diagnostic;
 use redrill::internal::TextStyle;
-use redrill_reports::diagnostics::{Screen, View};
+use redrill_reports::document::{Screen, View};
 use redrill_reports::escape::printable;
 use redrill_reports::text::TERMINAL_WIDTH;
 use serde::Serialize;

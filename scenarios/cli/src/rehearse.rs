@@ -11,7 +11,8 @@ use redrill_operate::join;
 use redrill_operate::rehearsal::{
     Finished, Options, PLAN_SCRIPT, SCRIPT_STEM, date_text, is_about_cluster, parse_limits,
 };
-use redrill_reports::diagnostics::{Sentence, WrittenFile, sentence};
+use redrill_reports::diagnostics::{Sentence, sentence};
+use redrill_reports::document::WrittenFile;
 use redrill_reports::html::rehearsal_report;
 use redrill_reports::rehearsal::Rehearsal;
 use redrill_reports::rehearsal::limits::Limit;

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use redrill_reports::document::Document;
 use redrill_reports::summary::{
     Asker, DrillOutcome, Failure, Invocation, Label, Reader, RunSummary, Summary, command_line,
 };
@@ -89,12 +90,9 @@ impl fmt::Display for Outcome {
                 answer.add_line(label, line);
             }
         }
-        write!(
-            formatter,
-            "{}\n\n{}{}",
-            self.summary.drill,
-            answer.text(),
-            answer.verdict_text(false)
-        )
+        let mut sections = answer.sections();
+        sections.push(answer.verdict_section());
+        let text = Document::new(sections).text(false);
+        write!(formatter, "{}\n\n{text}", self.summary.drill)
     }
 }

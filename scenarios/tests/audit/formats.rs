@@ -32,7 +32,7 @@ pub(crate) fn check(run: &Run) {
         );
     }
     check_failures(run, &markdown);
-    check_answers(run, &markdown);
+    check_answers(run, &markdown.replace("**", ""));
     let answer = markdown.split("<details>").next().unwrap();
     check_answer(run, answer);
     check_answer(run, &run.outcome.to_string());

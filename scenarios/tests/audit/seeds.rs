@@ -21,7 +21,7 @@ pub(crate) fn check(run: &Run) {
             })
         })
         .collect();
-    let document = summary.markdown().replace('\\', "");
+    let document = summary.markdown().replace('\\', "").replace("**", "");
     check_elections(
         run,
         &singles,

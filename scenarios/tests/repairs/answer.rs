@@ -5,7 +5,8 @@ use std::slice;
 
 use redrill_node::NodeId;
 use redrill_operate::{Diagnosis, Examined, Scripts};
-use redrill_reports::diagnostics::{self, CopyRow, Diagnostic, Screen, View};
+use redrill_reports::diagnostics::{self, CopyRow, Diagnostic};
+use redrill_reports::document::{Screen, View};
 use toml::Table;
 
 use crate::cluster::Cluster;

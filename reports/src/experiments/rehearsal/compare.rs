@@ -3,7 +3,8 @@
 use serde::Serialize;
 
 use super::{CAREFUL_RESTART, Effect, PLAIN_RESTART, Rehearsal, Rehearsed};
-use crate::diagnostics::{Block, Section, Sentence, View};
+use crate::diagnostics::Sentence;
+use crate::document::{Block, Document, Section};
 use crate::text::counted;
 
 #[derive(Clone, PartialEq, Debug, Serialize)]
@@ -147,9 +148,7 @@ impl Comparison {
         ] {
             sections.push(Section::of_sentences(title, items.clone()));
         }
-        sections.retain(|section| !section.blocks.is_empty());
-        let texts = sections.iter().map(|section| section.text(View::default()));
-        texts.collect::<Vec<_>>().join("\n")
+        Document::new(sections).text(false)
     }
 }
 

@@ -3,7 +3,8 @@
 use super::plan::HOW_TO_APPLY;
 use super::table::{addresses, overview, table};
 use super::{Plan, Rehearsal};
-use crate::diagnostics::{Block, NextStep, Screen, Section, Sentence, Severity, codes, sentence};
+use crate::diagnostics::{NextStep, Sentence, Severity, codes, sentence};
+use crate::document::{Block, Screen, Section};
 use crate::results::expectations::ExpectationOutcome;
 
 /// The screen has the plan once, in its order. So the steps of a diagnostic only point to its changes.
@@ -42,7 +43,7 @@ impl Rehearsal {
             let limits = self.limits.iter();
             let met = limits.filter(|limit| limit.outcome == ExpectationOutcome::Met);
             sections = vec![
-                Section::new("", overview(&self.failures, &self.real_names)),
+                Section::untitled(overview(&self.failures, &self.real_names)),
                 Section::of_sentences("Limits", met.map(|limit| limit.words())),
             ];
         }
@@ -63,25 +64,27 @@ impl Rehearsal {
         if self.condition().is_some() && steps.all(|step| step.of_plan.is_none()) {
             let wait =
                 "plan.sh is for assumed settings. Answer the open questions before you run it.";
-            return vec![Section::new("", [Block::paragraph(wait)])];
+            return vec![Section::untitled([Block::paragraph(wait)])];
         }
         let changes = plan.changes.iter().map(|change| NextStep {
             cautions: change.cautions.clone(),
             ..NextStep::new(&change.title)
         });
-        let mut way = vec![Block::Numbered(changes.collect())];
-        way.extend(plan.check_command.clone().map(Block::Command));
+        let mut way = Block::numbered(&changes.collect::<Vec<_>>(), false);
+        way.push(Block::indented(
+            plan.check_command.clone().map(Block::Command),
+        ));
         let mut result = vec![Block::Paragraph(promise)];
-        result.extend(self.limits_of_plan(plan).into_iter().map(Block::Sentences));
+        result.extend(self.limits_of_plan(plan).into_iter().map(Block::sentences));
         let mut all = self.diagnostics.iter();
         let drift = all.find(|diagnostic| diagnostic.code == codes::ROLES_DRIFT);
-        result.extend(drift.map(|drift| Block::Sentences(sentence!("{}.", drift.title))));
+        result.extend(drift.map(|drift| Block::sentences(sentence!("{}.", drift.title))));
         vec![
             Section::new(
                 "The plan. Its script makes these changes, in this order:",
                 way,
             ),
-            Section::new("", result),
+            Section::untitled(result),
         ]
     }
 
@@ -101,40 +104,65 @@ impl Rehearsal {
             stays_down.then(|| sentence!("If {}: {}", name, explanation))
         });
         let emergencies = self.on_the_day.iter().map(|emergency| {
-            Block::Step(NextStep {
+            NextStep {
                 when: Some(emergency.when.clone()),
                 ..emergency.advice.next_step(emergency.file.as_deref())
-            })
+            }
+            .block(true)
         });
         let mut sections = vec![
             Section::new(Sentence::join(summary, " "), failures),
             Section::of_sentences("Why it stays down", causes),
-            Section::of_sentences("Limits", self.limits.iter().map(|limit| limit.words())),
+            self.limits_section(),
         ];
         sections.extend(self.plan.iter().flat_map(|plan| self.whole_plan(plan)));
         sections.push(Section::new("On the day", emergencies));
-        sections.push(Section::of_sentences("Assumed", self.assumed.clone()));
+        sections.push(self.assumed_section());
         sections
     }
 
+    /// On which unknown facts the results depend.
+    pub(crate) fn condition_section(&self) -> Section {
+        Section::untitled(self.condition().map(Block::paragraph))
+    }
+
+    pub(crate) fn limits_section(&self) -> Section {
+        Section::of_sentences("Limits", self.limits.iter().map(|limit| limit.words()))
+    }
+
+    pub(crate) fn assumed_section(&self) -> Section {
+        let without_effect = self.facts_without_effect().map(Sentence::from);
+        Section::of_sentences(
+            "Assumed",
+            self.assumed.iter().cloned().chain(without_effect),
+        )
+    }
+
     fn whole_plan(&self, plan: &Plan) -> Vec<Section> {
-        let rejected = Section::of_sentences("Tried, and not recommended", plan.rejected.clone());
+        let rejected = plan.rejected_section();
         let head = |first| [first].into_iter().chain(self.limits_of_plan(plan));
         let Some(promise) = self.promise() else {
             let none = "redrill found no change that helps.".into();
             return vec![Section::of_sentences("Plan", head(none)), rejected];
         };
         let changes = (1..).zip(&plan.changes).map(|(number, change)| {
-            Block::Step(NextStep {
+            NextStep {
                 action: sentence!("{number}. {}", change.title),
                 ..change.next_step(None)
-            })
+            }
+            .block(true)
         });
-        let head = head(sentence!("{} {HOW_TO_APPLY}", plan.cost)).map(Block::Sentences);
+        let head = head(sentence!("{} {HOW_TO_APPLY}", plan.cost)).map(Block::sentences);
         vec![
             Section::new("Plan", head.chain(changes)),
             Section::new(promise, table(&plan.failures, &self.real_names)),
             rejected,
         ]
+    }
+}
+
+impl Plan {
+    pub(crate) fn rejected_section(&self) -> Section {
+        Section::of_sentences("Tried, and not recommended", &self.rejected)
     }
 }

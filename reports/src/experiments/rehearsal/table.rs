@@ -3,7 +3,8 @@
 use std::mem::discriminant;
 
 use super::{Loss, PlacedNode, Rehearsal, Rehearsed};
-use crate::diagnostics::{Block, RealNames, Sentence};
+use crate::diagnostics::{RealNames, Sentence};
+use crate::document::Block;
 use crate::text::table::{Side, Table};
 use crate::text::{TERMINAL_WIDTH, wrapped};
 
@@ -84,12 +85,13 @@ fn render(failures: &[Rehearsed], columns: Columns, names: &RealNames) -> Vec<Bl
             );
         }
     }
-    let mut blocks = vec![Block::Lines(table.render_within(TERMINAL_WIDTH, "  ", 1))];
+    let mut blocks = vec![Block::table(table, 1)];
     blocks.extend(legend(failures).map(Block::sentences));
-    blocks.extend((1..).zip(notes).map(|(number, note)| Block::Item {
-        label: format!("[{number}]"),
-        text: note.clone(),
-    }));
+    blocks.extend(
+        (1..)
+            .zip(notes)
+            .map(|(number, note)| Block::item(format!("[{number}]"), note)),
+    );
     blocks
 }
 

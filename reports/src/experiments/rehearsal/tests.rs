@@ -1,7 +1,8 @@
 use super::compare::Comparison;
 use super::limits::{Limit, Limited};
 use super::*;
-use crate::diagnostics::{Sentence, View};
+use crate::diagnostics::Sentence;
+use crate::document::View;
 use crate::results::expectations::ExpectationOutcome;
 
 const fn ends(typical_ms: f64, worst_ms: f64) -> Stop {

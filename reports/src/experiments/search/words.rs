@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{Breaks, Line, Missed, Point, Range, Tally, Trial};
-use crate::experiments::brief::{Block, Brief, how_sure, troubles};
+use crate::document::Block;
+use crate::experiments::brief::{Brief, commands, how_sure, paragraphs, troubles};
 use crate::results::summary::DrillOutcome;
-use crate::text::table::Side;
+use crate::text::table::{Side, Table};
 use crate::text::{capitalized, counted, servers, some_of, span};
 
 /// A share of runs within this distance of 50 % is called half.
@@ -25,7 +26,7 @@ impl Breaks {
     pub fn brief(&self) -> Brief {
         let subject = &self.data.subject;
         let lines = self.data.trials.lines.iter().zip(&self.ranges);
-        let mut blocks = Vec::from_iter(subject.notes.iter().map(Block::sentence));
+        let mut blocks = Vec::from_iter(subject.notes.iter().map(Block::sentences));
         let mut details = Vec::new();
         let headline = if let ([line], [ranges]) = (&self.data.trials.lines[..], &self.ranges[..]) {
             blocks.push(self.table(line));
@@ -35,17 +36,17 @@ impl Breaks {
             let answers = lines
                 .clone()
                 .map(|(line, ranges)| format!("{}: {}.", line.label, answer(&line.points, ranges)));
-            blocks.push(Block::Sentences(answers.collect()));
+            blocks.push(paragraphs(answers.collect()));
             let with = |line: &Line| format!(" with {}", line.label);
             let mut all_sides = lines
                 .clone()
                 .filter_map(|(line, ranges)| sides(line, ranges, &with(line)));
             blocks.extend(all_sides.next());
-            blocks.push(Block::sentence(
+            blocks.push(Block::sentences(
                 "--details and the report have a table and such runs for each of them.",
             ));
             for (line, ranges) in lines {
-                details.push(Block::sentence(format!(
+                details.push(Block::sentences(format!(
                     "{} {}:",
                     subject.axes.join(", "),
                     line.label
@@ -61,7 +62,7 @@ impl Breaks {
             )
         };
         blocks.extend(troubles(&self.data.trials));
-        blocks.push(Block::Sentences(self.basis()));
+        blocks.push(paragraphs(self.basis()));
         Brief {
             name: subject.drill.clone(),
             outcome: self.outcome(),
@@ -131,14 +132,13 @@ impl Breaks {
             let failed = format!("{} of {}", tally.missed, tally.judged());
             vec![from_to(points), failed, notes.trim().to_owned()]
         });
-        Block::Table {
-            columns: vec![
-                (self.data.subject.path.clone(), Side::Right),
-                ("runs that fail".to_owned(), Side::Right),
-                (String::new(), Side::Left),
-            ],
-            rows: rows.collect(),
-        }
+        let mut table = Table::new(&[
+            (&self.data.subject.path, Side::Right),
+            ("runs that fail", Side::Right),
+            ("", Side::Left),
+        ]);
+        rows.for_each(|row| table.row(row));
+        Block::table(table, 1)
     }
 
     fn basis(&self) -> Vec<String> {
@@ -314,7 +314,7 @@ fn sides(line: &Line, ranges: &[Range], with: &str) -> Option<Block> {
                 .map(|run| (first, run)),
         );
     }
-    let commands = runs.into_iter().map(|(point, run)| {
+    let runs = runs.into_iter().map(|(point, run)| {
         let measured = run
             .measured
             .as_ref()
@@ -328,8 +328,8 @@ fn sides(line: &Line, ranges: &[Range], with: &str) -> Option<Block> {
         let about = format!("At {value}{with}, seed {}{measured} {result}", run.seed);
         (about, point.repeat(run.seed))
     });
-    let commands: Vec<_> = commands.collect();
-    (!commands.is_empty()).then_some(Block::Commands(commands))
+    let runs: Vec<_> = runs.collect();
+    (!runs.is_empty()).then_some(commands(runs))
 }
 
 /// A seed that passes with one value, and fails with the other.

@@ -2,10 +2,11 @@
 
 use super::busy_threshold::{BUSY_REASON, NewTimeout, lower_threshold, set_busy_threshold};
 use super::{Experiment, Ignored, PauseSource, Row, Spread, Tuning, rare_runs};
-use crate::experiments::brief::{Block, Brief, how_sure, troubles};
+use crate::document::Block;
+use crate::experiments::brief::{Brief, commands, how_sure, paragraphs, troubles};
 use crate::experiments::trials::{Exception, Trial};
 use crate::results::summary::DrillOutcome;
-use crate::text::table::Side;
+use crate::text::table::{Side, Table};
 use crate::text::{bound, counted, servers};
 use redrill_sim::scenario::Unit;
 use redrill_sim::words::list;
@@ -26,10 +27,10 @@ impl Tuning {
     #[must_use]
     pub fn brief(&self) -> Brief {
         let advice = self.advice();
-        let mut blocks = Vec::from_iter((!advice.is_empty()).then_some(Block::Sentences(advice)));
+        let mut blocks = Vec::from_iter((!advice.is_empty()).then_some(paragraphs(advice)));
         blocks.extend(self.cautions());
         blocks.extend(self.endless_run());
-        blocks.extend([self.table(), Block::Sentences(self.legend())]);
+        blocks.extend([self.table(), paragraphs(self.legend())]);
         blocks.extend(troubles(&self.data.trials));
         Brief {
             name: self.cluster(),
@@ -177,26 +178,26 @@ impl Tuning {
     fn change_to(&self, new_ms: u64) -> Vec<String> {
         let threshold = self.busy_threshold_for(new_ms);
         let first = threshold.map(|ms| set_busy_threshold(&self.data.engine, ms) + ", ");
-        let commands = format!(
+        let change = format!(
             "Take {new_ms}. On every node: {}CONFIG SET cluster-node-timeout {new_ms}, and the same in its redis.conf.",
             first.unwrap_or_default()
         );
         let reason = threshold.map(|_| BUSY_REASON.to_owned());
-        [commands].into_iter().chain(reason).collect()
+        [change].into_iter().chain(reason).collect()
     }
 
     /// What the range does not cover.
     fn cautions(&self) -> Vec<Block> {
         let mut cautions = self.of_drill();
         if let Some(timeout_ms) = self.data.probed_from_ms() {
-            cautions.push(Block::sentence(format!(
+            cautions.push(Block::sentences(format!(
                 "From {timeout_ms} on, the liveness probe stops a paused master before a replica takes over. Without an \
                  append-only file, it returns empty or with old data, and wipes its shard. So these values do not fit, unless you \
                  make the probe more patient."
             )));
         }
         if let Some(timeout_ms) = self.data.lowest_with_ms(Exception::RestartedWithData) {
-            cautions.push(Block::sentence(format!(
+            cautions.push(Block::sentences(format!(
                 "From {timeout_ms} on, the liveness probe restarts a paused master before a replica takes over. It returns with \
                  its data. To tolerate longer pauses, make the probe more patient."
             )));
@@ -207,7 +208,7 @@ impl Tuning {
                 0 => String::new(),
                 count => format!(", as for {}", counted(count, "other master")),
             };
-            cautions.push(Block::sentence(format!(
+            cautions.push(Block::sentences(format!(
                 "The replicas of {master} are on its own host{others}. If that host fails, no node-timeout helps. These runs \
                  stop only the master; `redrill rehearse` tries hosts."
             )));
@@ -242,7 +243,7 @@ impl Tuning {
                 list(&ignored)
             )
         });
-        used.chain(ignored).map(Block::sentence).collect()
+        used.chain(ignored).map(Block::sentences).collect()
     }
 
     fn second_elections(&self) -> Option<Block> {
@@ -262,7 +263,7 @@ impl Tuning {
             point.value,
             seconds(run.measured_ms?, f64::ceil)
         );
-        Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
+        Some(commands([(about, point.repeat(run.seed))]))
     }
 
     /// How the current value does.
@@ -321,8 +322,8 @@ impl Tuning {
             "writes stop",
             "losing writes",
         ];
-        let mut columns = titles.map(|title| (title.to_owned(), Side::Right)).to_vec();
-        columns.push((String::new(), Side::Left));
+        let mut columns = titles.map(|title| (title, Side::Right)).to_vec();
+        columns.push(("", Side::Left));
         let cell = |spread: Option<Spread>, words: fn(Spread) -> String| {
             spread.map_or_else(|| "unknown".to_owned(), words)
         };
@@ -340,10 +341,9 @@ impl Tuning {
                 self.fit(row).to_owned(),
             ]
         });
-        Block::Table {
-            columns,
-            rows: rows.collect(),
-        }
+        let mut table = Table::new(&columns);
+        rows.for_each(|row| table.row(row));
+        Block::table(table, 1)
     }
 
     fn fit(&self, row: &Row) -> &'static str {
@@ -413,7 +413,7 @@ impl Tuning {
         let (point, run, _) = self.data.trials.first(DrillOutcome::ExpectationMissed)?;
         let why = run.why.as_deref()?;
         let about = format!("{why} To repeat that run, in the folder of the results:");
-        Some(Block::Commands(vec![(about, point.repeat(run.seed))]))
+        Some(commands([(about, point.repeat(run.seed))]))
     }
 
     /// The runs behind the figures of the value that matters most.
@@ -425,7 +425,7 @@ impl Tuning {
         let Some(timeout_ms) = self.recommended_ms.or(self.data.current_ms).or(middle) else {
             return Vec::new();
         };
-        let commands = Experiment::ALL.into_iter().filter_map(|experiment| {
+        let runs = Experiment::ALL.into_iter().filter_map(|experiment| {
             let point = self.data.point(experiment, timeout_ms)?;
             let rare = rare_runs(&point.runs);
             let runs = point
@@ -459,7 +459,7 @@ impl Tuning {
         let about = format!(
             "The worst runs with {timeout_ms}. Run these commands in the folder of the results."
         );
-        vec![Block::sentence(about), Block::Commands(commands.collect())]
+        vec![Block::sentences(about), commands(runs)]
     }
 }
 

@@ -2,27 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_sim::scenario::Measure;
-use redrill_sim::scenario::Statistic::{Max, Median, Percentile};
 use rustc_hash::FxHashMap;
 
 use super::failures::value_in;
-use super::{Asker, DrillOutcome, Failure, Issue, Summary, by_result, measure_key};
+use super::{Asker, DrillOutcome, Failure, Issue, Summary};
+use crate::document::Document;
 use crate::results::expectations::EvaluatedExpectation;
 use crate::text::counted;
-use crate::text::escape::{markdown, markdown_code};
+use crate::text::escape::markdown;
 use crate::text::junit::{self, Case, JunitError, Outcome, Skipped};
-
-/// The measures that the Markdown summary shows, if there are any values.
-const SHOWN: [Measure; 4] = [
-    Measure::FailoverTime,
-    Measure::WriteGap,
-    Measure::LostAckedWrites,
-    Measure::FalseFailovers,
-];
-
-/// The failures that a test case or a summary lists.
-const MAX_FAILURES: usize = 10;
 
 impl Summary {
     /// The results as a JUnit file: one test case for each seed, and one for each expectation over all seeds. An
@@ -121,63 +109,19 @@ impl Summary {
             DrillOutcome::InvariantBroken => "**broken**",
         };
         let mut paragraphs = vec![format!("### {}: {result}", markdown(&self.drill))];
-        paragraphs.extend(
-            self.question
-                .iter()
-                .map(|question| format!("> {}", markdown(question))),
-        );
-        let mut answer = self.answer(Asker::default()).markdown();
-        let verdict = answer.pop();
-        paragraphs.extend(answer);
-        paragraphs.extend(
-            self.repair()
-                .map(|repair| repair.markdown().trim_end().to_owned()),
-        );
-        paragraphs.extend(verdict);
-        paragraphs.push("<details><summary>Details</summary>".to_owned());
-        paragraphs.extend(self.details_in_markdown());
-        paragraphs.push("</details>\n\n".to_owned());
+        let question = self.question.iter();
+        paragraphs.extend(question.map(|question| format!("> {}", markdown(question))));
+        let answer = self.answer(Asker::default());
+        let mut sections = answer.sections();
+        sections.extend(self.repair().map(|repair| repair.section(None, true)));
+        sections.push(answer.verdict_section());
+        paragraphs.extend([
+            Document::new(sections).markdown(),
+            "<details><summary>Details</summary>".to_owned(),
+            Document::new(self.details()).markdown(),
+            "</details>\n\n".to_owned(),
+        ]);
         paragraphs.join("\n\n")
-    }
-
-    fn details_in_markdown(&self) -> Vec<String> {
-        let answers = self
-            .assessment()
-            .answers()
-            .map(|(question, answer)| format!("- {question} {}", markdown(&answer)));
-        let mut paragraphs = vec![answers.join("\n")];
-        paragraphs.extend(self.explanations.iter().map(|text| markdown(text)));
-        let rows: Vec<String> = SHOWN
-            .iter()
-            .filter_map(|measure| self.row(*measure))
-            .collect();
-        if !rows.is_empty() {
-            let head = "| measure | median | p99 | worst |\n| --- | --- | --- | --- |\n";
-            paragraphs.push(format!("{head}{}", rows.join("\n")));
-        }
-        let invariants = by_result(self.invariants());
-        if !invariants.is_empty() {
-            paragraphs.push(format!("Invariants {}.", invariants.join("; ")));
-        }
-        for (seed, failures) in self.failures_by_seed().into_iter().take(MAX_FAILURES) {
-            let about = seed.map_or_else(|| "all seeds".to_owned(), |seed| format!("seed {seed}"));
-            let words: Vec<&str> = failures.iter().map(|it| it.words.as_str()).collect();
-            let repeat = failures
-                .first()
-                .map_or("", |failure| failure.repeat.as_str());
-            let (words, repeat) = (markdown(&words.join("; ")), markdown_code(repeat));
-            paragraphs.push(format!("- {about}: {words}\n  {repeat}"));
-        }
-        paragraphs
-    }
-
-    fn row(&self, measure: Measure) -> Option<String> {
-        self.quantiles.get(&measure_key(measure))?;
-        let [median, p99, worst] = [Median, Percentile(99.0), Max].map(|it| self.cell(measure, it));
-        Some(format!(
-            "| {} | {median} | {p99} | {worst} |",
-            measure.name()
-        ))
     }
 }
 

@@ -4,6 +4,7 @@ mod account;
 mod answer;
 mod answers;
 mod assessment;
+mod details;
 mod explanations;
 mod failures;
 mod faultless;
@@ -32,7 +33,6 @@ use crate::results::expectations::{
 use crate::results::measures::{Measures, Value};
 pub use crate::results::words::{Said, rows::Reader};
 pub use crate::statistics::Quantiles;
-pub(crate) use answer::Events;
 pub use answer::{Answer, Asker, Label};
 pub use assessment::{Assessment, Issue};
 pub use explanations::explanations;

@@ -81,12 +81,3 @@ const fn was(count: u64) -> &'static str {
 const fn plural(count: u64) -> &'static str {
     if count == 1 { "" } else { "s" }
 }
-
-/// The time of an event, since the cluster had formed.
-pub(crate) fn clock(at_ms: f64) -> String {
-    format!("{:.1} s", at_ms / 1000.0)
-}
-
-pub(crate) fn time_column(time: &str) -> String {
-    format!("{time:>8}  ")
-}

@@ -2,8 +2,8 @@
 
 use maud::{Html, html};
 
-use crate::diagnostics::RealNames;
-use crate::results::advice::{Advice, HOW_TO_RUN};
+use crate::document::Document;
+use crate::results::advice::Advice;
 
 pub(super) fn advice(advice: &Advice) -> Html {
     html! {
@@ -17,15 +17,5 @@ pub(super) fn advice(advice: &Advice) -> Html {
 
 /// The commands that ended a dead end, if some did.
 pub(super) fn repair(repair: Option<&Advice>) -> Html {
-    html! {
-        @if let Some(repair) = repair {
-            h2 { "Repair" }
-            (super::diagnostics::step("Next:", &repair.next_step(None), &RealNames::default()))
-            details.advice open[repair.changes.is_empty()] {
-                summary { "The commands with their checks, for a shell" }
-                pre tabindex="0" { code { (repair.commands.join("\n")) } }
-                p.note { (HOW_TO_RUN) }
-            }
-        }
-    }
+    Document::new(repair.map(|repair| repair.section(None, true))).html()
 }

@@ -6,10 +6,11 @@ use maud::{Html, html};
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
-use super::diagnostics;
+use super::lead;
 use super::sections::{self, Column::Words};
 use super::stage::{self, still};
 use crate::diagnostics::{Answer, Severity};
+use crate::document::Screen;
 use crate::experiments::rehearsal::PlacedNode;
 use crate::results::measures::Measures;
 
@@ -169,11 +170,12 @@ impl BarKind {
 /// The headline, the picture, the diagnostics, and then all that the logs say.
 #[must_use]
 pub fn incident_page(
-    answer: &Answer,
+    screen: &Screen,
     nodes: &[PlacedNode],
     command: &str,
     logs: Option<(&IncidentReport<'_>, &IncidentDetails<'_>)>,
 ) -> String {
+    let answer = &screen.answer;
     let title = logs.map_or("Incident", |(incident, _)| incident.title);
     let details = logs.map(|(_, details)| *details).unwrap_or_default();
     // The roles may have changed since an outage in the past, so the picture is that of the headline.
@@ -185,13 +187,14 @@ pub fn incident_page(
     let body = html! {
         (super::header::plain(title, None))
         main {
-            (diagnostics::headline(answer))
+            (lead::headline_of_diagnostics(answer))
             @if shows_nodes { (still::with_problem(nodes, answer)) }
             @if let Some(lanes) = details.timeline { (timeline(lanes, answer)) }
             @if let Some(compared) = details.comparison { (comparison(compared)) }
             h2.unseen { "Diagnostics" }
-            (diagnostics::problems(answer))
-            (diagnostics::questions(answer))
+            (answer.all_proved().html())
+            (answer.document(screen.sections.clone()).html())
+            (answer.questions_and_notes(true).html())
             @if let Some((incident, details)) = logs { (from_logs(incident, details)) }
             div.command { code { (command) } }
         }

@@ -2,18 +2,11 @@
 
 use maud::{Html, html};
 
-use crate::results::lead::Lead;
-use crate::results::summary::{Answer, Assessment, DrillOutcome, Label};
+use super::document::with_code;
+use crate::diagnostics;
+use crate::document::Document;
+use crate::results::summary::{Answer, Assessment, DrillOutcome};
 use crate::results::words::{Said, paragraph};
-
-pub(super) fn lead(lead: &Lead) -> Html {
-    let rows = [
-        ("Writes stop", lead.writes_stopped.clone()),
-        ("Data lost", lead.data_lost.clone()),
-    ];
-    let head = html! { p.headline.invalid[lead.is_alarm] { (lead.headline) } };
-    section(&head, &rows, &lead.to_do, &lead.basis)
-}
 
 /// The line above the picture. `class` is the colour of the verdict.
 pub(super) fn headline(verdict: &str, class: &str, title: &str, basis: &Html) -> Html {
@@ -65,27 +58,13 @@ pub(super) fn headline_of_runs(answer: &Answer, basis: &Html) -> Html {
     with_badge(&verdict_badge(answer), &paragraph(&answer.gist), &note)
 }
 
-/// Our sentences have backticks around keys and commands.
-pub(super) fn with_code(text: &str) -> Html {
-    let is_paired = text.matches('`').count().is_multiple_of(2);
-    html! {
-        @if is_paired {
-            @for (index, part) in text.split('`').enumerate() {
-                @if index % 2 == 1 { code { (part) } } @else { (part) }
-            }
-        } @else { (text) }
-    }
-}
-
 /// `facts` says what was simulated.
 pub(super) fn of_runs(assessment: &Assessment<'_>, answer: &Answer, facts: &str) -> Html {
     html! {
         section.lead aria-label="The results" {
             (program(answer))
-            dl {
-                (terms(&assessment.answers()))
-                div { dt { "Verdict" } dd { (paragraph(&answer.verdict)) } }
-            }
+            dl { (terms(&assessment.answers())) }
+            (Document::new([answer.verdict_section()]).html())
             p.note { (facts) }
         }
     }
@@ -96,40 +75,21 @@ pub(super) fn answers(assessment: &Assessment<'_>, answer: &Answer) -> Html {
     html! { section.lead aria-label="The results" { (program(answer)) dl { (terms(&assessment.answers())) } } }
 }
 
-/// The page has the commands and the paths elsewhere.
-pub(super) fn rows(answer: &Answer) -> Html {
-    let rows = answer.rows.iter().filter(|row| row.label <= Label::ToDo);
-    html! {
-        @for row in rows {
-            p { b { (row.label.word()) ": " } (with_code(&paragraph(&row.sentences))) @for line in &row.lines { " " code { (line) } } }
-        }
-    }
-}
-
 fn terms(rows: &[(&str, String)]) -> Html {
     html! { @for (question, answer) in rows { div { dt { (question) } dd { (answer) } } } }
 }
 
 fn program(answer: &Answer) -> Html {
-    html! {
-        @if let Some(said) = &answer.program {
-            p.headline.invalid[answer.outcome > DrillOutcome::Inconclusive] { (said.text) }
-        }
-        @if !answer.output.is_empty() {
-            pre.log aria-label="The last output of the program" { (answer.output.join("\n")) }
-        }
-    }
+    let has_failed = answer.program.is_some() && answer.outcome > DrillOutcome::Inconclusive;
+    html! { div.program.invalid[has_failed] { (Document::new([answer.program_section()]).html()) } }
 }
 
-fn section(head: &Html, rows: &[(&str, String)], to_do: &str, basis: &str) -> Html {
-    html! {
-        section.lead aria-label="The results" {
-            (head)
-            dl {
-                (terms(rows))
-                div { dt { "What to do" } dd { (to_do) } }
-            }
-            p.note { (basis) }
-        }
-    }
+pub(super) fn headline_of_diagnostics(answer: &diagnostics::Answer) -> Html {
+    let is_alarm = answer.problems().next().is_some();
+    headline(
+        answer.verdict,
+        if is_alarm { "invalid" } else { "" },
+        &answer.headline().shown(&answer.names),
+        &html! { (answer.basis.shown(&answer.names)) },
+    )
 }

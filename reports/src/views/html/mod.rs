@@ -9,7 +9,7 @@ mod brief;
 mod data;
 #[cfg(feature = "command")]
 mod debrief;
-mod diagnostics;
+mod document;
 #[cfg(feature = "command")]
 mod grade;
 mod header;

@@ -1,5 +1,6 @@
 //! The line of the lab about all seeds. It stands out if one of them is clearly worse than the run in the picture.
 
+use super::document;
 use maud::html;
 
 use super::lead;
@@ -35,7 +36,7 @@ pub fn other_seeds(summary: &Summary, answer: &Answer, shown: u64) -> String {
             span {
             b { @if is_worse { "Other seeds are worse: " } @else { "Other seeds: " } }
             (lead::verdict_badge(answer))
-            (lead::with_code(&paragraph(answer.gist.iter().chain(failure))))
+            (document::with_code(&paragraph(answer.gist.iter().chain(failure))))
             }
             @if let Some(seed) = summary.worst_seed().filter(|seed| has_harm && *seed != shown) {
                 button type="button" data-seed=(seed) { (button) }

@@ -2,7 +2,7 @@
 
 use maud::html;
 
-use super::lead::with_code;
+use super::document::with_code;
 use crate::experiments::remedies::{Place, Remedies};
 
 /// HTML. Each button has the index of its remedy.

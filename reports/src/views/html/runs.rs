@@ -10,6 +10,7 @@ use super::data::Data;
 use super::histogram::histogram;
 use super::sections::{Column, card, table};
 use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_words, page};
+use crate::document::Document;
 use crate::drawing::model::Model;
 use crate::results::summary::{
     Answer, Asker, Assessment, DrillOutcome, Failure, Summary, by_result, measure_key,
@@ -46,21 +47,24 @@ pub fn seed_folder(seed: u64) -> String {
 #[must_use]
 pub fn runs_report(report: &RunsReport<'_>) -> String {
     let summary = report.summary;
+    let answer = summary.answer(Asker::default());
     let worst = report.worst.map(|run| {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let (answer, why) = why(summary, run);
-        let data = Data::of(&model, run, &answer, None);
+        let (of_seed, why) = why(summary, &answer, run);
+        let data = Data::of(&model, run, &of_seed, None);
         (model, data, why)
     });
     let title = format!("{} ({} seeds)", summary.drill, summary.seeds.len());
     let assessment = summary.assessment();
-    let answer = summary.answer(Asker::default());
     let body = html! {
         a.skip href="#distributions" { "To the distributions" }
         (super::header::of_run(&summary.drill, summary.question.as_deref()))
         main {
             (super::lead::headline_of_runs(&answer, &basis(report)))
-            @if let Some((.., why)) = &worst { (opening(why)) }
+            @match &worst {
+                Some((.., why)) => (opening(why)),
+                None => (Document::new(answer.why()).html()),
+            }
             (super::lead::of_runs(&assessment, &answer, &facts(summary)))
             (super::sections::command(report.command))
             (verdicts(summary))
@@ -79,8 +83,8 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     page(&title, &RUN_STYLES[1..].concat(), &body)
 }
 
-/// Of the seed in the picture.
-fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Html) {
+/// The answer about the seed in the picture, and the text beside it. The story in `of_all` is about the same seed.
+fn why(summary: &Summary, of_all: &Answer, run: &RunReport<'_>) -> (Answer, Html) {
     let own = summary
         .runs
         .iter()
@@ -89,8 +93,8 @@ fn why(summary: &Summary, run: &RunReport<'_>) -> (Answer, Html) {
     let answer = assessment.answer(Asker::default());
     // The headline is about all seeds.
     let why = html! {
-        p.explanations { (super::lead::with_code(&paragraph(&answer.lead))) }
-        (super::stories::of_run(&assessment, &answer, run))
+        p.explanations { (super::document::with_code(&paragraph(&answer.lead))) }
+        (super::stories::of_run(&assessment, of_all, run))
     };
     (answer, why)
 }

@@ -2,10 +2,11 @@
 
 use maud::{Html, html};
 
-use super::{RunReport, lead};
+use super::RunReport;
+use super::document::{event, with_code};
+use crate::document::Document;
 use crate::results::measures::Story;
-use crate::results::summary::{Answer, Assessment, Events};
-use crate::results::words::{clock, paragraph};
+use crate::results::summary::{Answer, Assessment};
 
 /// So many more appear only when their outage is clicked.
 const MOST_HIDDEN: usize = 200;
@@ -27,24 +28,17 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
         .iter()
         .filter(|text| known.iter().all(|line| line.text != **text));
     let listed: Vec<String> = assessment.stories().into_iter().map(key).collect();
-    let line = |events: &Events| event(events.at_ms, events.done_ms, &paragraph(&events.sentences));
     html! {
         div.explanations {
-            @if !answer.events.is_empty() {
-                details.story name="story" data-story="answer" open {
-                    summary { "What happened" }
-                    ol { @for events in &answer.events { (line(events)) } }
-                }
-            }
-            (lead::rows(answer))
+            (Document::new(answer.why()).html())
             @for (index, story) in run.measures.stories.iter().enumerate().take(MOST_HIDDEN) {
                 details.story name="story" data-story=(key(story)) hidden[answer.stories.contains(&index) || !listed.contains(&key(story))] {
                     summary { (story.title) "." }
-                    ol { @for each in &story.events { (event(each.at_ms, each.at_ms, &each.text)) } }
-                    @for note in &story.notes { p { (lead::with_code(note)) } }
+                    ol { @for each in &story.events { (event(each.at_ms, each.at_ms, &with_code(&each.text))) } }
+                    @for note in &story.notes { p { (with_code(note)) } }
                 }
             }
-            @for text in further { p { (lead::with_code(text)) } }
+            @for text in further { p { (with_code(text)) } }
         }
     }
 }
@@ -57,9 +51,4 @@ pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Html {
             div.explanations { @for line in lines { p { (line.text) } } }
         }
     }
-}
-
-/// A click shows the cluster at `done_ms`.
-fn event(at_ms: f64, done_ms: f64, text: &str) -> Html {
-    html! { li { button type="button" data-ms=(done_ms) { span.at { (clock(at_ms)) } " " span { (lead::with_code(text)) } } } }
 }

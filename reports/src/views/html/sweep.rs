@@ -3,11 +3,11 @@
 
 use maud::{DOCTYPE, Html, html};
 
-use super::sections::{Column, table};
+use crate::document::Document;
 use crate::drawing::font_faces;
 use crate::drawing::theme::Theme;
 use crate::experiments::sweep::Sweep;
-use crate::experiments::sweep::table::{Part, Role, Section, Title, answer, parameters, sections};
+use crate::experiments::sweep::table::{Role, Title, answer, answer_section, parameters, sections};
 use crate::views::charts::{Chart, ReferencePoint, charts, narrow_charts};
 
 /// The page cannot load anything, whatever the names in a drill contain.
@@ -18,8 +18,7 @@ pub(super) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; 
 #[must_use]
 pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str) -> String {
     let data = &sweep.data;
-    let mut sections = sections(sweep, false);
-    sections.sort_by_key(|section| section.role);
+    let [advice, details] = advice_and_details(sweep);
     let variants = [
         ("light wide", charts(sweep, references, Theme::LIGHT)),
         ("dark wide", charts(sweep, references, Theme::DARK)),
@@ -42,21 +41,17 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
                 main {
                     (headline(sweep, lead.is_alarm))
                     @if !variants[0].1.is_empty() { (figure(&variants, 0)) }
-                    (super::lead::lead(&lead))
+                    div.lead { (Document::new([answer_section(sweep, &lead)]).html()) }
                     p.facts { (parameters(sweep)) }
                     div.command { code { (command) } }
-                    @for section in sections.iter().filter(|it| it.role != Role::Detail) {
-                        (section.markup())
-                    }
+                    (advice.html())
                     section aria-labelledby="charts" {
                         h2 #charts { "Charts" }
                         @for number in 1..variants[0].1.len() {
                             (figure(&variants, number))
                         }
                     }
-                    @for section in sections.iter().filter(|it| it.role == Role::Detail) {
-                        (section.markup())
-                    }
+                    (details.html())
                 }
                 footer {
                     "Created by redrill " (env!("CARGO_PKG_VERSION"))
@@ -66,6 +61,23 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
         }
     }
     .into_string()
+}
+
+/// The sections before the charts, and those after them.
+fn advice_and_details(sweep: &Sweep) -> [Document; 2] {
+    let mut sections = sections(sweep);
+    sections.sort_by_key(|(role, _)| *role);
+    let [mut advice, mut details] = [Document::default(), Document::default()];
+    for (role, mut section) in sections {
+        if role == Role::Notes {
+            section.title = "Notes".into();
+        }
+        match role {
+            Role::Advice | Role::Context | Role::Notes => advice.sections.push(section),
+            Role::Detail => details.sections.push(section),
+        }
+    }
+    [advice, details]
 }
 
 fn headline(sweep: &Sweep, is_alarm: bool) -> Html {
@@ -100,10 +112,6 @@ main table { width: auto; }
 main th, main td { padding-right: 26px; }
 .answer + figure.sweep { margin-top: 10px; }
 @media screen and (max-width: 700px) { main th, main td { padding-right: 8px; } main th.number { white-space: normal; } }
-p.words, .lead p.note { white-space: pre-line; max-width: 100ch; overflow-wrap: anywhere; }
-p.words + p.words, div.scroll + p.words { margin-top: 8px; }
-section[aria-labelledby=advice] p.words { font-size: 16px; }
-section[aria-labelledby=configurations] p.words { font-size: 13px; margin: 2px 0; }
 @media print { figure.sweep { break-inside: avoid; border: none; } }
 ";
 
@@ -119,45 +127,6 @@ pub(super) fn figure(variants: &[(&str, Vec<Chart>)], number: usize) -> Html {
             }
         }
     }
-}
-
-impl Section {
-    fn markup(&self) -> Html {
-        let title = match self.title.as_str() {
-            "" => "Notes",
-            title => title,
-        };
-        let id = title
-            .to_ascii_lowercase()
-            .replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
-        html! {
-            section aria-labelledby=(id) {
-                h2 id=(id) { (title) }
-                @if !self.about.is_empty() {
-                    p.note { (self.about) }
-                }
-                @for part in &self.parts {
-                    @match part {
-                        Part::Table { titles, rows, .. } => (as_table(titles, rows)),
-                        Part::Line(line) => p.words { (line.trim()) },
-                        Part::Section { .. } => {}
-                    }
-                }
-            }
-        }
-    }
-}
-
-fn as_table(titles: &[String], rows: &[Vec<String>]) -> Html {
-    let columns: Vec<Column<'_>> = titles.iter().map(|title| Column::Number(title)).collect();
-    table(
-        &columns,
-        &html! {
-            @for row in rows {
-                tr { @for cell in row { td.number { (cell) } } }
-            }
-        },
-    )
 }
 
 #[cfg(test)]
@@ -208,7 +177,7 @@ mod tests {
         assert_eq!(titles[..4], ["Advice", "Objectives", "Notes", "Charts"]);
         assert!(titles.contains(&"Write gap".to_owned()), "{titles:?}");
         assert_eq!(texts(&document, ".command code"), [COMMAND]);
-        let words = texts(&document, "section p.words").join(" ");
+        let words = texts(&document, "section p").join(" ");
         assert!(
             words.contains("unfinished: not over when the run ended"),
             "{words}"

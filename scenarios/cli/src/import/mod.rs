@@ -16,7 +16,8 @@ use redrill_node::ServerVersion;
 use redrill_operate::import::{Login, RealCluster, ZoneRule};
 use redrill_operate::incident::Logs;
 use redrill_operate::{Diagnosis, Examined, join};
-use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
+use redrill_reports::diagnostics::{Answer, Diagnostic};
+use redrill_reports::document::{Block, Screen, Section};
 use redrill_sim::limits::TEXT_MB;
 
 use super::{Exit, engines, init, output};
@@ -236,7 +237,7 @@ fn imported(
     Ok(Import {
         examined: progress::try_repairs(diagnosed, name, headline),
         has_asked_nodes: target.is_some(),
-        pods: summary.map(|lines| Section::new("", [Block::Lines(lines)])),
+        pods: summary.map(|lines| Section::untitled([Block::Code(lines)])),
     })
 }
 

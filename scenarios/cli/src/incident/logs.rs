@@ -8,7 +8,7 @@ use redrill_operate::Logged;
 use redrill_operate::incident::{
     Incident, IncidentError, Incidents, Knowledge, LastFact, Logs, Names, codes,
 };
-use redrill_reports::diagnostics::{Section, WrittenFile};
+use redrill_reports::document::{Section, WrittenFile};
 use redrill_reports::summary::DrillOutcome;
 use redrill_sim::server_lines::words::Ending;
 use redrill_sim::words::list;

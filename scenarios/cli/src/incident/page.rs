@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use redrill_operate::incident::{Evidence, Incident, Prediction};
-use redrill_reports::diagnostics::{Answer, WrittenFile};
+use redrill_reports::document::{Screen, WrittenFile};
 use redrill_reports::html::{IncidentDetails, IncidentReport, LogLine, Statement, incident_page};
 use redrill_reports::rehearsal::PlacedNode;
 use redrill_reports::summary::command_line;
@@ -24,7 +24,7 @@ pub(super) fn folder(arguments: &IncidentArguments, incident: Option<&Incident>)
 
 pub(super) fn write(
     arguments: &IncidentArguments,
-    answer: &Answer,
+    screen: &Screen,
     nodes: &[PlacedNode],
     incident: Option<&Incident>,
     prediction: Option<&Prediction>,
@@ -38,8 +38,8 @@ pub(super) fn write(
         command_line(&crate::secrets::shown_words())
     };
     let page = match incident {
-        Some(incident) => with_logs(answer, nodes, &command, incident, prediction),
-        None => incident_page(answer, nodes, &command, None),
+        Some(incident) => with_logs(screen, nodes, &command, incident, prediction),
+        None => incident_page(screen, nodes, &command, None),
     };
     let path = folder.join("report.html");
     files::write_text(&path, &page)?;
@@ -53,7 +53,7 @@ pub(super) fn write(
 }
 
 fn with_logs(
-    answer: &Answer,
+    screen: &Screen,
     nodes: &[PlacedNode],
     command: &str,
     incident: &Incident,
@@ -81,7 +81,7 @@ fn with_logs(
         read: &incident.read,
         comparison: prediction.map(Prediction::comparison),
     };
-    incident_page(answer, nodes, command, Some((&report, &details)))
+    incident_page(screen, nodes, command, Some((&report, &details)))
 }
 
 fn statements(all: &[Evidence]) -> Vec<Statement> {

@@ -4,7 +4,8 @@
 
 use redrill_operate::import::RealCluster;
 use redrill_operate::{Diagnosed, Scripts};
-use redrill_reports::diagnostics::{Block, Diagnostic, Section};
+use redrill_reports::diagnostics::Diagnostic;
+use redrill_reports::document::{Block, Section};
 
 use super::result::Found;
 use super::{IncidentArguments, hidden, page};
@@ -80,7 +81,7 @@ impl Untried<'_> {
         found.for_json[0]
             .next_steps
             .splice(place, outage[0].next_steps.clone());
-        let mut section = Section::new("", [Block::Way(shown.clone())]);
+        let mut section = Section::to_end_outage(shown, arguments.view.details);
         if arguments.hide_addresses && has_scripts {
             section.blocks.push(Block::sentences(WITHOUT_SCRIPTS));
         }

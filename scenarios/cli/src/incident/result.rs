@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use redrill_operate::Logged;
-use redrill_reports::diagnostics::{
-    Answer, Diagnostic, RealNames, Screen, Section, View, WrittenFile, codes,
-};
+use redrill_reports::diagnostics::{Answer, Diagnostic, RealNames, codes};
+use redrill_reports::document::{Document, Screen, Section, WrittenFile};
 
 use redrill_node::NodeId;
 use redrill_operate::incident::{Incident, Prediction};
@@ -102,7 +101,7 @@ fn answer(found: &Found, diagnostics: Vec<Diagnostic>) -> Answer {
 fn print_diagnosis(arguments: &IncidentArguments, found: &Found, is_down: bool) {
     // With `--against`, the comparison is what the user has asked for, and decides the exit code.
     if let Some(prediction) = &found.prediction {
-        output::result(&(prediction.section().text(View::default()) + "\n"));
+        output::result(&(Document::new([prediction.section()]).text(false) + "\n"));
     }
     let mut diagnostics = found.diagnostics.clone();
     if is_down {
@@ -125,20 +124,24 @@ pub(super) fn show(
         print_diagnosis(arguments, &found, untried.is_some());
     }
     let steps = untried.and_then(|untried| untried.add_to(&mut found, arguments));
-    found.sections.splice(..0, steps);
-    let answer = answer(&found, found.diagnostics.clone());
+    let mut screen = Screen {
+        sections: std::mem::take(&mut found.sections),
+        details: std::mem::take(&mut found.details),
+        files: std::mem::take(&mut found.files),
+        ..Screen::new(answer(&found, found.diagnostics.clone()))
+    };
     let prediction = found.prediction.as_ref();
-    let mut all = answer.diagnostics().iter();
+    let mut all = screen.answer.diagnostics().iter();
     let has_findings = all.any(|diagnostic| diagnostic.code != codes::UNKNOWN_FACT);
     if has_findings || arguments.out.is_some() || prediction.is_some() {
         match page::write(
             arguments,
-            &answer,
+            &screen,
             &found.nodes,
             found.incident.as_ref(),
             prediction,
         ) {
-            Ok(file) => found.files.push(file),
+            Ok(file) => screen.files.push(file),
             Err(error) => found.exit = found.exit.max(Exit::Usage.because(error)),
         }
     }
@@ -157,12 +160,8 @@ pub(super) fn show(
             .exit
             .max(output::print_as(arguments.format, &json, String::new));
     }
-    let screen = Screen {
-        answer,
-        sections: found.sections,
-        details: found.details,
-        files: found.files,
-    };
+    // The page has them with their outage.
+    screen.sections.splice(..0, steps);
     arguments.view.print_part(&screen, Screen::rest);
     found.exit
 }

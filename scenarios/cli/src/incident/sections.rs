@@ -1,7 +1,7 @@
 //! The lists beside the diagnostics: the other outages, and the course.
 
 use redrill_operate::incident::{Evidence, Incident, Outage};
-use redrill_reports::diagnostics::{Block, Section};
+use redrill_reports::document::{Block, Section};
 use redrill_reports::text::{counted, rough_time};
 use redrill_sim::words::list;
 
@@ -15,7 +15,7 @@ const MOST_PLACES: usize = 2;
 /// It is empty if there is no other outage than the one that is explained.
 pub(super) fn outages(all: &[Outage], chosen: Option<usize>, has_details: bool) -> Section {
     if all.len() == usize::from(chosen.is_some()) {
-        return Section::new("", []);
+        return Section::untitled([]);
     }
     let mut longest: Vec<usize> = (0..all.len()).collect();
     longest.sort_by(|one, other| all[*other].lasted_ms.total_cmp(&all[*one].lasted_ms));
@@ -43,10 +43,10 @@ pub(super) fn outages(all: &[Outage], chosen: Option<usize>, has_details: bool) 
         } else {
             "unknown".to_owned()
         };
-        Block::Item {
-            label: format!("{mark} {} {}  {lasted:>7} ", outage.day(), outage.time()),
-            text: short(outage).into(),
-        }
+        Block::item(
+            format!("{mark} {} {}  {lasted:>7} ", outage.day(), outage.time()),
+            short(outage),
+        )
     };
     Section::new(title, longest.into_iter().map(item))
 }
@@ -97,8 +97,8 @@ fn item(statement: &Evidence) -> Block {
     };
     let mut text = statement.text.clone();
     text.extend((!places.is_empty()).then(|| format!(" [{follows}{places}]")));
-    Block::Item {
-        label: statement.time.clone().unwrap_or_else(|| "-".to_owned()),
-        text: text.into(),
-    }
+    Block::item(
+        statement.time.clone().unwrap_or_else(|| "-".to_owned()),
+        text,
+    )
 }

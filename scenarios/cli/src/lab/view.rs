@@ -3,6 +3,7 @@
 use redrill::LibraryDrill;
 use redrill::internal::Diagnostic;
 use redrill_node::Engine;
+use redrill_reports::document::Document;
 use redrill_reports::html::{other_seeds, remedies};
 use redrill_reports::summary::{
     Asker, Assessment, DrillOutcome, RunSummary, Summary, command_line,
@@ -182,7 +183,7 @@ fn variant(variant: &Variant, other: Option<&Variant>, shown_seed: u64) -> Value
         "persistence": Persistence::of(&scenario.config),
         "engine": scenario.engine.name(),
         "passes": summary.outcome == DrillOutcome::Pass,
-        "verdict": answer.as_ref().map(|answer| answer.verdict_text(false)),
+        "verdict": answer.as_ref().map(|answer| Document::new([answer.verdict_section()]).text(false)),
         "otherSeeds": answer.as_ref().and_then(|answer| (variant.runs.len() > 1).then(|| other_seeds(&summary, answer, shown_seed))),
         "answers": assessment.as_ref().map(Assessment::answers),
         "points": runs.map(point).collect::<Vec<_>>(),

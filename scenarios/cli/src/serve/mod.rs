@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 use redrill::internal::LiveDrill;
 use redrill::internal::{Clock, Rehearsal};
 use redrill::{Drill, FinishedRun, Outcome, RunDrillError};
-use redrill_reports::diagnostics::View;
+use redrill_reports::document::View;
 use redrill_sim::client::Logins;
 use redrill_sim::scenario::login::Login;
 use tokio::sync::{oneshot, watch};

@@ -22,7 +22,8 @@
 
 use redrill::internal::upgrade::{Differences, Order, Rollout};
 use redrill_node::Bug;
-use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Section, Severity, codes};
+use redrill_reports::diagnostics::{Code, Diagnostic, NextStep, Severity, codes};
+use redrill_reports::document::Section;
 use redrill_reports::text::{counted, grouped, short_time};
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::Scenario;

@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use redrill::Drill;
 use redrill::internal::upgrade::{Differences, Order, Rollout, SHARDS, roll_out};
 use redrill_node::{Engine, ServerVersion};
-use redrill_reports::diagnostics::{Answer, Block, Diagnostic, Screen, Section};
+use redrill_reports::diagnostics::{Answer, Diagnostic};
+use redrill_reports::document::{Block, Screen, Section};
 use redrill_reports::measures::Value;
 use redrill_reports::summary::Summary;
 use redrill_reports::sweep::compare::{Comparison, Results};
@@ -245,7 +246,7 @@ fn this_drill(summaries: &[Summary; 2], engines: [Engine; 2]) -> Section {
             first.join(", ")
         ),
     };
-    Section::new(summary, [Block::Lines(table.render("  "))])
+    Section::new(summary, [Block::whole_table(table)])
 }
 
 /// A part of a sentence, if two medians differ.

@@ -10,7 +10,8 @@ use crate::support::root;
 
 const SIM: &str = "scenario log machine client judge director worlds";
 
-const REPORTS: &str = "text diagnostics statistics history results drawing experiments views";
+const REPORTS: &str =
+    "text diagnostics document statistics history results drawing experiments views";
 
 const SCENARIOS: &str = "drill run real_time steer layout advice::change advice::rules advice::trial advice::failures \
     builder experiments hunt";

@@ -1,6 +1,6 @@
 //! What `rehearse`, `run`, `import`, `check` and `runbook` advise, and what they must not.
 
-use redrill_reports::diagnostics::View;
+use redrill_reports::document::View;
 use redrill_reports::rehearsal::{Loss, Rehearsal, Rehearsed, Stop};
 use tempfile::TempDir;
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use redrill::{Cluster, Drill};
+use redrill_reports::document::Document;
 use redrill_reports::expectations::ExpectationOutcome::{Met, NotEnoughData};
 use redrill_reports::summary::{Asker, Summary};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -104,7 +105,7 @@ fn impatient(has_timeout: bool) -> Summary {
 }
 
 fn text(summary: &Summary) -> String {
-    one_line(summary.answer(Asker::default()).text())
+    one_line(Document::new(summary.answer(Asker::default()).sections()).text(false))
 }
 
 /// For the list of all sentences.

@@ -5,6 +5,8 @@ use redrill_node::{Change, Config};
 use super::figures::Figures;
 use super::recommendation::{PAUSES, long_time, number, rounded_up};
 use super::{Page, found, percent_of, varied};
+use crate::diagnostics::{Sentence, Tone};
+use crate::document::{Block, Section};
 use crate::experiments::sweep::advice::OnlyMeasures;
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{limits_false_failovers, needed_ms};
@@ -30,7 +32,7 @@ const NOTHING_WENT_WRONG: &str = "An objective is met only because nothing went 
 /// The advice of a sweep.
 #[must_use]
 pub fn answer(sweep: &Sweep) -> Lead {
-    let page = Page::new(sweep, false);
+    let page = Page::new(sweep);
     let value = sweep.advice.recommended();
     let is_met = if sweep.only_measures() {
         sweep.advice.best() == Some(Judgement::Met)
@@ -68,8 +70,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
     lead
 }
 
-/// [`answer`] for the terminal.
-pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
+/// The headline of the [`answer`], and its sentences.
+pub(crate) fn section(sweep: &Sweep, lead: &Lead) -> Section {
     let mut lines = Vec::new();
     if sweep.advice.recommended().is_some() {
         lines.push(format!("Writes stop {}.", lead.writes_stopped));
@@ -81,10 +83,17 @@ pub(super) fn lines(sweep: &Sweep, lead: &Lead) -> [String; 2] {
     } else {
         lines.extend(sweep.assumed().into_iter().map(str::to_owned));
     }
-    let lines = lines
-        .iter()
-        .map(|it| wrapped(&format!("  {it}"), TERMINAL_WIDTH) + "\n");
-    [wrapped(&lead.headline, TERMINAL_WIDTH), lines.collect()]
+    let tone = if lead.is_alarm {
+        Tone::Doubt
+    } else if sweep.data.has_goals() {
+        Tone::Good
+    } else {
+        Tone::Strong
+    };
+    Section::untitled([
+        Block::Paragraph(Sentence::toned(tone, &lead.headline)),
+        Block::indented(lines.into_iter().map(Block::paragraph)),
+    ])
 }
 
 /// What no number of runs can decide. `data` needs no runs.

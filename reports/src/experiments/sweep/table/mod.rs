@@ -20,18 +20,16 @@ use super::compare::{self, BetterOrWorse};
 use super::goal::{Judged, Judgement};
 use super::statistics::{MeasureStatistics, PerDay, QuantileEstimate, Statistics};
 use super::{Configuration, DAYS_PER_YEAR, Goal, GoalStatistic, Sweep, distinct, programs};
+use crate::diagnostics::{Sentence, Tone, sentence};
+use crate::document::{Block, Document, Section};
 use crate::results::summary::RunSummary;
 use crate::statistics::{Bound, Compared, Difference, FEWEST_RUNS, runs_for_upper_bound};
 use crate::text::table::{Side, Table};
-use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, paint, percent, time, wrapped};
+use crate::text::{TERMINAL_WIDTH, counted, gap, grouped, in_unit, percent, time};
 
+pub(crate) use answer::section as answer_section;
 pub use answer::{answer, forewarning};
 pub(crate) use title::Title;
-
-const BOLD: &str = "bold";
-const GREEN: &str = "green.bold";
-const YELLOW: &str = "yellow.bold";
-const RED: &str = "red.bold";
 
 /// Maximum number of reasons for invalid or unknown runs. `sweep.json` contains all of them.
 const MAX_REASONS: usize = 5;
@@ -42,93 +40,45 @@ const UNFINISHED: &str = "unfinished";
 /// An empty cell.
 const NONE: &str = "-";
 
-/// A part of the text.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Part {
-    /// A heading. The notes have none.
-    Section {
-        title: String,
-        /// A sentence about the content.
-        about: String,
-    },
-    /// A table with one row per configuration.
-    Table {
-        /// The titles of the columns.
-        titles: Vec<String>,
-        rows: Vec<Vec<String>>,
-        /// Number of columns that identify the configuration: one per axis.
-        axes: usize,
-    },
-    /// One or several lines of text.
-    Line(String),
-}
-
-/// A heading with its lines and tables. The notes have no title.
-pub(crate) struct Section {
-    pub(crate) role: Role,
-    pub(crate) title: String,
-    pub(crate) about: String,
-    pub(crate) parts: Vec<Part>,
-}
-
 /// What a section is for. The HTML report has them in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Role {
     Advice,
     /// What a reader needs to understand the advice.
     Context,
+    Notes,
     Detail,
 }
 
-/// Renders the sweep for the terminal, at most 80 columns wide.
+/// For the terminal, with all tables.
 #[must_use]
 pub fn render(sweep: &Sweep, color: bool) -> String {
-    with_answer(sweep, color, &parts(sweep, color))
+    document(sweep, sections(sweep)).text(color)
 }
 
 /// The same with only the advice, its table and the notes.
 #[must_use]
 pub fn render_advice(sweep: &Sweep, color: bool) -> String {
-    let mut page = Page::new(sweep, color);
-    page.configurations();
-    page.recovery();
-    page.programs();
-    page.advice();
+    let mut page = Page::new(sweep);
+    page.advice_with_context();
     page.notes();
-    page.line("--details prints all tables. The report has them too.");
-    with_answer(sweep, color, &with_head(sweep, color, page.sections))
+    page.paragraph("--details prints all tables. The report has them too.");
+    document(sweep, page.sections).text(color)
 }
 
-fn with_answer(sweep: &Sweep, color: bool, parts: &[Part]) -> String {
-    let rest: String = parts.iter().map(|part| part.text(color)).collect();
-    let lead = answer(sweep);
-    let [headline, lines] = answer::lines(sweep, &lead);
-    let colour = if lead.is_alarm {
-        YELLOW
-    } else if sweep.data.has_goals() {
-        GREEN
-    } else {
-        BOLD
-    };
-    format!("{}\n{lines}\n{rest}", paint(color, colour, &headline))
-}
-
-/// Returns the parts of the text after the [`answer`], in their order.
-#[must_use]
-pub fn parts(sweep: &Sweep, color: bool) -> Vec<Part> {
-    with_head(sweep, color, sections(sweep, color))
-}
-
-fn with_head(sweep: &Sweep, color: bool, sections: Vec<Section>) -> Vec<Part> {
-    let mut parts = vec![Part::Line(paint(color, BOLD, &sweep.data.drill))];
-    parts.extend(sweep.data.question.clone().map(Part::Line));
-    parts.push(Part::Line(parameters(sweep)));
-    for section in sections {
-        let Section { title, about, .. } = section;
-        parts.push(Part::Section { title, about });
-        parts.extend(section.parts);
-    }
-    parts
+fn document(sweep: &Sweep, sections: Vec<(Role, Section)>) -> Document {
+    let about = sweep
+        .data
+        .question
+        .iter()
+        .cloned()
+        .chain([parameters(sweep)]);
+    let head = [
+        answer::section(sweep, &answer(sweep)),
+        Section::new(&sweep.data.drill, about.map(Block::paragraph)),
+    ];
+    let sections = sections.into_iter().map(|(_, section)| section);
+    Document::new(head.into_iter().chain(sections))
 }
 
 /// The engines, the world, and how much ran.
@@ -145,12 +95,9 @@ pub(crate) fn parameters(sweep: &Sweep) -> String {
     )
 }
 
-pub(crate) fn sections(sweep: &Sweep, color: bool) -> Vec<Section> {
-    let mut page = Page::new(sweep, color);
-    page.configurations();
-    page.recovery();
-    page.programs();
-    page.advice();
+pub(crate) fn sections(sweep: &Sweep) -> Vec<(Role, Section)> {
+    let mut page = Page::new(sweep);
+    page.advice_with_context();
     page.trade_offs();
     page.year_in_details();
     page.goals();
@@ -162,38 +109,6 @@ pub(crate) fn sections(sweep: &Sweep, color: bool) -> Vec<Section> {
     page.differences();
     page.notes();
     page.sections
-}
-
-impl Part {
-    fn text(&self, color: bool) -> String {
-        match self {
-            Self::Section { title, .. } if title.is_empty() => "\n".to_owned(),
-            Self::Section { title, about } => {
-                let title = paint(color, BOLD, &wrapped(title, TERMINAL_WIDTH));
-                match about.is_empty() {
-                    true => format!("\n{title}\n"),
-                    false => format!("\n{title}\n{}\n", wrapped(about, TERMINAL_WIDTH)),
-                }
-            }
-            Self::Table { titles, rows, axes } => {
-                let columns: Vec<(&str, Side)> = titles
-                    .iter()
-                    .map(|title| (title.as_str(), Side::Right))
-                    .collect();
-                let mut table = Table::new(&columns);
-                for row in rows {
-                    table.row(row.clone());
-                }
-                table.render_within(TERMINAL_WIDTH, "  ", *axes)
-            }
-            Self::Line(text) => {
-                let lines = text
-                    .lines()
-                    .map(|line| wrapped(line, TERMINAL_WIDTH) + "\n");
-                lines.collect()
-            }
-        }
-    }
 }
 
 /// Maximum width of the columns that identify a configuration. The other half of a terminal line is
@@ -219,39 +134,50 @@ fn needs_numbers(sweep: &Sweep) -> bool {
 
 struct Page<'a> {
     sweep: &'a Sweep,
-    color: bool,
-    sections: Vec<Section>,
+    sections: Vec<(Role, Section)>,
 }
 
 impl<'a> Page<'a> {
-    fn new(sweep: &'a Sweep, color: bool) -> Self {
+    const fn new(sweep: &'a Sweep) -> Self {
         Self {
             sweep,
-            color,
             sections: Vec::new(),
         }
     }
 
+    /// `about` is a sentence about its content, and may be empty.
     fn section(&mut self, role: Role, title: &str, about: &str) {
-        self.sections.push(Section {
-            role,
-            title: title.to_owned(),
-            about: about.to_owned(),
-            parts: Vec::new(),
-        });
+        let section = Section::new(title, [Block::paragraph(about)]);
+        self.sections.push((role, section));
     }
 
     fn details(&mut self, title: &str, about: &str) {
         self.section(Role::Detail, title, about);
     }
 
-    fn add(&mut self, part: Part) {
+    fn add(&mut self, block: Block) {
         let last = self.sections.len() - 1;
-        self.sections[last].parts.push(part);
+        self.sections[last].1.blocks.push(block);
     }
 
-    fn line(&mut self, line: &str) {
-        self.add(Part::Line(line.trim_end().to_owned()));
+    fn paragraph(&mut self, text: impl Into<Sentence>) {
+        self.add(Block::paragraph(text));
+    }
+
+    /// An indented paragraph.
+    fn line(&mut self, text: &str) {
+        self.add(Block::sentences(text));
+    }
+
+    fn alarm(&mut self, tone: Tone, word: &str, text: String) {
+        self.add(Block::verdict(tone, word, text));
+    }
+
+    fn advice_with_context(&mut self) {
+        self.configurations();
+        self.recovery();
+        self.programs();
+        self.advice();
     }
 
     fn configurations(&mut self) {
@@ -259,7 +185,7 @@ impl<'a> Page<'a> {
             self.section(Role::Context, "Configurations", "");
             for configuration in 0..self.sweep.data.configurations.len() {
                 let words = self.words(configuration);
-                self.line(&format!("  {}: {words}", configuration + 1));
+                self.line(&format!("{}: {words}", configuration + 1));
             }
         }
     }
@@ -272,15 +198,14 @@ impl<'a> Page<'a> {
         });
     }
 
-    fn rows(&mut self, columns: &[&str], row: impl Fn(usize) -> Vec<String>) {
+    fn rows<Cell: Into<Sentence>>(&mut self, columns: &[&str], row: impl Fn(usize) -> Vec<Cell>) {
         let has_numbers = needs_numbers(self.sweep);
         let axes: Vec<&str> = match has_numbers {
             true => vec!["number"],
             false => self.sweep.data.axes.iter().map(super::Axis::name).collect(),
         };
-        let titles = axes.iter().chain(columns).map(|title| (*title).to_owned());
-        let titles: Vec<String> = titles.collect();
-        let mut rows = Vec::new();
+        let titles = axes.iter().chain(columns);
+        let mut table = Table::new(&Vec::from_iter(titles.map(|title| (*title, Side::Right))));
         for configuration in 0..self.sweep.data.configurations.len() {
             let mut cells = match has_numbers {
                 true => vec![(configuration + 1).to_string()],
@@ -291,11 +216,16 @@ impl<'a> Page<'a> {
             {
                 *first = format!("* {first}");
             }
-            cells.extend(row(configuration));
-            rows.push(cells);
+            let results = row(configuration).into_iter().map(Into::into);
+            table.row(
+                cells
+                    .into_iter()
+                    .map(Sentence::from)
+                    .chain(results)
+                    .collect(),
+            );
         }
-        let axes = axes.len();
-        self.add(Part::Table { titles, rows, axes });
+        self.add(Block::table(table, axes.len()));
     }
 
     /// The values of a configuration, one per axis.
@@ -368,7 +298,7 @@ impl<'a> Page<'a> {
             if all.any(|gaps| matches!(gaps.p99.high, Bound::TooFew { .. })) {
                 let (p95, p99) = (runs_for_upper_bound(0.95), runs_for_upper_bound(0.99));
                 self.line(&format!(
-                    "  ?  no upper bound: it takes at least {p95} values for p95 and {p99} for p99"
+                    "?  no upper bound: it takes at least {p95} values for p95 and {p99} for p99"
                 ));
             }
         }
@@ -520,7 +450,7 @@ impl<'a> Page<'a> {
             let lost: u64 = losses.sum();
             if lost > 0 {
                 let (lost, words) = (counted(lost, "lost write"), cause.words());
-                self.line(&format!("  {lost} in all runs: {words}"));
+                self.line(&format!("{lost} in all runs: {words}"));
             }
         }
     }
@@ -544,14 +474,10 @@ impl<'a> Page<'a> {
         ];
         let sweep = self.sweep;
         let difference_of = sweep.shown_differences();
-        let color = self.color;
         self.rows(&columns, |configuration| {
             let find = |measure, compared| {
                 let found = difference_of(configuration, (measure, compared));
-                found.map_or_else(
-                    || NONE.to_owned(),
-                    |it| difference(color, it, measure.unit()),
-                )
+                found.map_or_else(|| NONE.into(), |it| difference(it, measure.unit()))
             };
             vec![
                 find(Measure::WriteGap, Compared::Quantile(0.5)),
@@ -561,11 +487,11 @@ impl<'a> Page<'a> {
                 find(Measure::LostAckedWrites, Compared::Mean),
             ]
         });
-        self.line("  = means no difference in these runs, and ~ that the interval contains 0.");
+        self.line("= means no difference in these runs, and ~ that the interval contains 0.");
         let mut differences = sweep.differences.iter().flatten();
         if differences.any(|it| !it.difference.has_interval()) {
             self.line(&format!(
-                "  [?]  no interval: it takes {FEWEST_RUNS} independent runs"
+                "[?]  no interval: it takes {FEWEST_RUNS} independent runs"
             ));
         }
     }
@@ -622,9 +548,7 @@ impl<'a> Page<'a> {
             let configuration = &configurations[index];
             vec![of_seeds(configuration.failed_seeds(), configuration)]
         });
-        if !reasons.is_empty() {
-            self.line(&reasons);
-        }
+        self.add(reasons);
     }
 
     fn notes(&mut self) {
@@ -634,36 +558,28 @@ impl<'a> Page<'a> {
         let has_censored = (statistics.iter())
             .flat_map(|it| it.measures.values())
             .any(|it| it.censored > 0);
-        self.section(Role::Context, "", "");
+        self.section(Role::Notes, "", "");
         let runs = (self.sweep.data.configurations.iter()).flat_map(|it| &it.runs);
         for server in crate::results::summary::unknown_servers(runs) {
-            self.line(&server.to_string());
+            self.paragraph(server.to_string());
         }
         if self.sweep.data.current.is_some() {
-            self.line("*  current configuration, as written in the drill");
+            self.paragraph("*  current configuration, as written in the drill");
         }
         // Only the tables with details have such cells.
-        let has_details = self
-            .sections
-            .iter()
-            .any(|section| section.role == Role::Detail);
+        let has_details = self.sections.iter().any(|(role, _)| *role == Role::Detail);
         if has_censored && has_details {
-            self.line(
+            self.paragraph(
                 "unfinished: not over when the run ended. The tables count it as longer than all other values",
             );
         }
         if let Some(missing) = self.sweep.data.missing_parts() {
-            let word = paint(self.color, YELLOW, "INCOMPLETE");
-            self.line(&format!(
-                "{word}  {missing}; `redrill merge` combines the parts"
-            ));
+            let text = format!("{missing}; `redrill merge` combines the parts");
+            self.alarm(Tone::Doubt, "INCOMPLETE", text);
         }
         if invalid > 0 {
-            let word = paint(self.color, RED, "BROKEN");
-            self.line(&format!(
-                "{word}  {} failed a check",
-                counted(invalid, "run")
-            ));
+            let text = format!("{} failed a check", counted(invalid, "run"));
+            self.alarm(Tone::Bad, "BROKEN", text);
             let broken = self.reasons(|run| {
                 let broken = run.violations.iter();
                 broken
@@ -671,25 +587,21 @@ impl<'a> Page<'a> {
                     .chain(problems(run, Verdict::Invalid))
                     .collect()
             });
-            self.line(&broken);
+            self.add(broken);
         }
         if unknown > 0 {
-            let word = paint(self.color, YELLOW, "UNKNOWN");
-            self.line(&format!(
-                "{word}  {} runs could not be judged",
-                grouped(unknown)
-            ));
+            let text = format!("{} runs could not be judged", grouped(unknown));
+            self.alarm(Tone::Doubt, "UNKNOWN", text);
             let open = self.reasons(|run| {
                 let unknown = run.unknowns.iter().chain(&run.error).cloned();
                 unknown.chain(problems(run, Verdict::Unknown)).collect()
             });
-            self.line(&open);
+            self.add(open);
         }
-        self.sections.pop_if(|notes| notes.parts.is_empty());
     }
 
     /// The most frequent reasons, each with the first run in which it occurred.
-    fn reasons(&self, of: impl Fn(&RunSummary) -> Vec<String>) -> String {
+    fn reasons(&self, of: impl Fn(&RunSummary) -> Vec<String>) -> Block {
         let mut reasons: BTreeMap<String, (usize, String)> = BTreeMap::new();
         for (index, configuration) in self.sweep.data.configurations.iter().enumerate() {
             for run in &configuration.runs {
@@ -704,8 +616,8 @@ impl<'a> Page<'a> {
         let lines = reasons
             .iter()
             .take(MAX_REASONS)
-            .map(|(words, (count, first))| format!("  {count} x {words} (first: {first})\n"));
-        lines.collect()
+            .map(|(words, (count, first))| format!("{count} x {words} (first: {first})"));
+        Block::indented([Block::list(lines)])
     }
 
     fn goals(&mut self) {
@@ -721,11 +633,11 @@ impl<'a> Page<'a> {
         };
         self.section(Role::Context, "Objectives", about);
         let titles: Vec<&str> = goals.iter().map(|goal| goal.text.as_str()).collect();
-        let (sweep, color) = (self.sweep, self.color);
+        let sweep = self.sweep;
         self.rows(&titles, |configuration| {
             let judged = sweep.advice.judged[configuration].iter().zip(&goals);
             judged
-                .map(|(judged, goal)| judgement(color, judged, goal))
+                .map(|(judged, goal)| judgement(judged, goal))
                 .collect()
         });
     }
@@ -841,7 +753,7 @@ fn percent_of(share: f64) -> String {
 }
 
 /// Formats a difference with its interval: `+1.20 s [1.15, 1.24]`. A `~` marks inconclusive ones.
-fn difference(color: bool, it: &Difference, unit: Unit) -> String {
+fn difference(it: &Difference, unit: Unit) -> Sentence {
     let (estimate, low, high) = (it.estimate, it.low, it.high);
     let sign = if estimate > 0.0 { "+" } else { "" };
     let number = |value: f64| match estimate.abs() {
@@ -849,7 +761,7 @@ fn difference(color: bool, it: &Difference, unit: Unit) -> String {
         _ => format!("{value:.2}"),
     };
     let (text, [from, to]) = match unit {
-        Unit::Time if estimate.is_infinite() => return compare::endless(estimate),
+        Unit::Time if estimate.is_infinite() => return compare::endless(estimate).into(),
         Unit::Time => (
             time(estimate),
             [low, high].map(|it| bare_time(it, estimate)),
@@ -861,29 +773,29 @@ fn difference(color: bool, it: &Difference, unit: Unit) -> String {
         false => format!("{sign}{text} [?]"),
     };
     match compare::verdict(it) {
-        BetterOrWorse::Better => paint(color, GREEN, &text),
-        BetterOrWorse::Worse => paint(color, RED, &text),
-        BetterOrWorse::Same => "=".to_owned(),
-        BetterOrWorse::Inconclusive => format!("{text} ~"),
+        BetterOrWorse::Better => Sentence::toned(Tone::Good, text),
+        BetterOrWorse::Worse => Sentence::toned(Tone::Bad, text),
+        BetterOrWorse::Same => "=".into(),
+        BetterOrWorse::Inconclusive => sentence!("{text} ~"),
     }
 }
 
-fn judgement(color: bool, judged: &Judged, goal: &Goal) -> String {
+fn judgement(judged: &Judged, goal: &Goal) -> Sentence {
     let value = |value| in_unit_of(goal, value);
     if !judged.is_tested {
-        return paint(color, YELLOW, "not tested");
+        return Sentence::toned(Tone::Doubt, "not tested");
     }
     let high = judged.high.map_or_else(
         || "no upper bound".to_owned(),
         |it| format!("<= {}", value(it)),
     );
     match judged.judgement {
-        Judgement::Met => format!("{} ({high})", paint(color, GREEN, "met")),
+        Judgement::Met => sentence!("{} ({high})", Sentence::toned(Tone::Good, "met")),
         Judgement::Missed => {
             let low = judged.low.map(|it| format!(" (>= {})", value(it)));
-            paint(color, RED, "missed") + &low.unwrap_or_default()
+            Sentence::toned(Tone::Bad, "missed") + &low.unwrap_or_default()
         }
-        Judgement::Inconclusive => format!("{} ({high})", paint(color, YELLOW, "open")),
+        Judgement::Inconclusive => sentence!("{} ({high})", Sentence::toned(Tone::Doubt, "open")),
     }
 }
 

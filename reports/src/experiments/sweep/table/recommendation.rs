@@ -4,6 +4,7 @@ use litemap::LiteMap;
 use redrill_sim::scenario::{Measure, Per};
 
 use super::{Page, Role, in_unit_of};
+use crate::document::Block;
 use crate::experiments::sweep::goal::Judgement;
 use crate::experiments::sweep::record::{
     is_too_short, limits_false_failovers, needed_ms, node_timeouts,
@@ -128,17 +129,16 @@ impl Page<'_> {
         }
         let no_faults = self.sweep.data.faults == Some(Faults::None);
         if no_faults {
-            self.line("  Nothing fails in this drill. Add a [[step]] that crashes a master, and weather such as");
+            self.line("Nothing fails in this drill. Add a [[step]] that crashes a master, and weather such as");
         } else {
             self.line(
-                "  No weather of this drill disturbs a healthy master, so it cannot show how often one is \
+                "No weather of this drill disturbs a healthy master, so it cannot show how often one is \
                  replaced. Add the disturbances of your machines, and sweep again:",
             );
         }
-        for line in PAUSES {
-            self.line(&format!("      {line}"));
-        }
-        self.line("  `redrill drills tune-three-zones` has more examples.");
+        let example = Block::indented([Block::Code(PAUSES.join("\n"))]);
+        self.add(Block::indented([Block::indented([example])]));
+        self.line("`redrill drills tune-three-zones` has more examples.");
         if self
             .sweep
             .data
@@ -146,7 +146,7 @@ impl Page<'_> {
             .iter()
             .any(|axis| axis.path == NODE_TIMEOUT)
         {
-            self.line("  `redrill tune` needs no weather. It shows the pause that each node-timeout tolerates.");
+            self.line("`redrill tune` needs no weather. It shows the pause that each node-timeout tolerates.");
         }
     }
 
@@ -163,7 +163,7 @@ impl Page<'_> {
         let others = self.as_good_as(chosen);
         if !others.is_empty() {
             self.line(&format!(
-                "  Also met, and not shown to cost more than {}: {}.",
+                "Also met, and not shown to cost more than {}: {}.",
                 self.names(&[chosen]),
                 self.names(&others)
             ));
@@ -180,7 +180,7 @@ impl Page<'_> {
         }
         for (lack, configurations) in undecided {
             let names = self.names(&configurations);
-            self.line(&format!("  Undecided: {names}. {}", lack.words()));
+            self.line(&format!("Undecided: {names}. {}", lack.words()));
         }
     }
 
@@ -277,7 +277,7 @@ impl Page<'_> {
             && recorded_ms < observed_ms
         {
             self.line(&format!(
-                "  The recording has {} of background faults, and the runs repeat it. The \
+                "The recording has {} of background faults, and the runs repeat it. The \
                  intervals of false failovers take this into account. To narrow them, record for a \
                  longer time.",
                 long_time(recorded_ms)

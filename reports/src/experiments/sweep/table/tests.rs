@@ -487,5 +487,5 @@ fn values_that_do_as_well_are_named_only_if_they_also_do_together() {
         current: None,
         ..data
     });
-    assert_eq!(Page::new(&sweep, false).chosen_words(0), "a 1 or 2, b 1");
+    assert_eq!(Page::new(&sweep).chosen_words(0), "a 1 or 2, b 1");
 }

@@ -71,7 +71,7 @@ impl Title {
                 format!("Every objective is met with {met} of {all} values"),
             )
         } else if let Some(chosen) = advice.chosen {
-            let values = Page::new(sweep, false).chosen_words(chosen);
+            let values = Page::new(sweep).chosen_words(chosen);
             if values.len() <= MOST_VALUE_COLUMNS {
                 Self::new("MET", format!("Take {values}"))
             } else {

@@ -126,11 +126,11 @@ impl Page<'_> {
             ),
         };
         if sweep.has_drift() {
-            self.line("  Failovers move the masters, and this weather depends on where they are. So each figure is a range: \
+            self.line("Failovers move the masters, and this weather depends on where they are. So each figure is a range: \
                  from the drill's placement to a year in which nobody moves them back.");
         }
         self.line(&format!(
-            "  One year{failures}, with 95 % intervals. A shard takes no writes in real failures and false failovers, \
+            "One year{failures}, with 95 % intervals. A shard takes no writes in real failures and false failovers, \
              and in pauses of 1 s or more without a failover:"
         ));
         let minutes_in_outages = format!("minutes in {}", sweep.counted_outages());
@@ -165,12 +165,12 @@ impl Page<'_> {
         let mut amounts = (0..data.configurations.len())
             .flat_map(|index| [sweep.pauses(index), Some(sweep.lost_writes(index))]);
         if amounts.any(|amount| amount.is_some_and(is_unseen)) {
-            self.line("  none seen: not in these runs. A rare case is still possible");
+            self.line("none seen: not in these runs. A rare case is still possible");
         }
         let mut times = (0..data.configurations.len())
             .flat_map(|index| [sweep.total(index), sweep.pauses(index)]);
         if times.any(|time| time.is_some_and(|time| time.is_at_least)) {
-            self.line("  >=: at least, because some run did not show when writes worked again");
+            self.line(">=: at least, because some run did not show when writes worked again");
         }
     }
 
@@ -182,7 +182,7 @@ impl Page<'_> {
         self.losses_at_the_end();
         if !data.has_weather && advice.not_tested.is_empty() {
             self.line(
-                "  This drill has no weather, so it cannot show how often a healthy master is replaced. \
+                "This drill has no weather, so it cannot show how often a healthy master is replaced. \
                  Add [weather] before you choose a low node-timeout.",
             );
         }
@@ -203,7 +203,7 @@ impl Page<'_> {
         });
         if let Some(index) = first {
             self.line(&format!(
-                "  With {}, a run lost writes and ended before a failover. Its end undid the faults, which may be what \
+                "With {}, a run lost writes and ended before a failover. Its end undid the faults, which may be what \
                  lost them. If the failover only needed more time, set a longer `duration`.",
                 self.words(index)
             ));
@@ -220,7 +220,7 @@ impl Page<'_> {
                 count => format!(" and {}", counted(count, "other configuration")),
             };
             self.line(&format!(
-                "  With {}{others}, no replica took over: the master came back first, or none could. \
+                "With {}{others}, no replica took over: the master came back first, or none could. \
                  `redrill run` with that setting explains it.",
                 self.words(index)
             ));

@@ -1,7 +1,7 @@
 //! A story is the short chain of events behind an outage, lost writes or a broken invariant.
 //!
 //! It only selects: the history and the ledger have the facts, and each event is a record of the log. A [`Tale`] has them as
-//! data, and the released [`Story`] has the same in words. What it calls a cause is a [`Because`], so that a test can remove it
+//! data, and a [`Story`] has the same in words. What it calls a cause is a [`Because`], so that a test can remove it
 //! and run again.
 
 mod because;
@@ -18,8 +18,8 @@ mod of_loss;
 mod of_outage;
 mod of_steps;
 mod of_violation;
-mod released;
 mod replicas;
+mod story;
 
 use redrill_sim::checkers::{Findings, Invariant};
 
@@ -29,7 +29,7 @@ pub(super) use self::group::{Group, groups};
 pub(super) use self::log::Log;
 pub(crate) use self::moments::{MOST_LINES, Moment, arranged, lines};
 use self::of_loss::Loss;
-pub use self::released::{Story, StoryEvent, StoryEventKind};
+pub use self::story::{Story, StoryEvent, StoryEventKind};
 use crate::results::facts::{Blame, Impact, Lost};
 
 #[derive(Clone, Debug)]

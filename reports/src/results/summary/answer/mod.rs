@@ -8,7 +8,7 @@ mod lead;
 mod programs;
 mod remedies;
 mod rows;
-mod text;
+mod sections;
 mod untested;
 mod verdict;
 

@@ -6,7 +6,7 @@ use maud::{Html, html};
 
 use super::advice::advice;
 use super::stage::{self, still};
-use super::{diagnostics, header};
+use super::{header, lead};
 use crate::diagnostics::{RealNames, Sentence, sentence};
 use crate::experiments::rehearsal::{Otherwise, Plan, Rehearsal, Rehearsed, Runs};
 use crate::results::advice::Advice;
@@ -29,17 +29,17 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
     let body = html! {
         (header::plain(&format!("Rehearsal, {date}"), None))
         main {
-            (diagnostics::headline(&answer))
+            (lead::headline_of_diagnostics(&answer))
             (still::with_problem(&rehearsal.nodes, &answer))
             h2.unseen { "Diagnostics" }
-            (diagnostics::problems(&answer))
+            (answer.all_proved().html())
             (failures(rehearsal, plan))
-            (list("Limits", rehearsal.limits.iter().map(|limit| limit.words()), names))
+            (answer.document([rehearsal.condition_section(), rehearsal.limits_section()]).html())
             @if let Some(plan) = plan { (plan::section(rehearsal, plan)) }
-            (diagnostics::questions(&answer))
-            (list("Tried, and not recommended", rehearsal.plan.iter().flat_map(|plan| plan.rejected.clone()), names))
+            (answer.questions_and_notes(true).html())
+            (answer.document(rehearsal.plan.iter().map(Plan::rejected_section)).html())
             (all_advice("On the day", emergencies.collect()))
-            (list("Assumed", rehearsal.assumed.iter().cloned().chain(rehearsal.facts_without_effect().map(Sentence::from)), names))
+            (answer.document([rehearsal.assumed_section()]).html())
             h2 { "What happened, and how to repeat it" }
             @if let Some(legend) = rehearsal.real_names.legend() { p.note { (legend) } }
             div.command { code { (command) } }
@@ -49,11 +49,6 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) ". The drills are in the same folder." }
     };
     super::page("Rehearsal", &[STYLE, stage::STYLE].concat(), &body)
-}
-
-fn list(title: &str, items: impl Iterator<Item = Sentence>, names: &RealNames) -> Html {
-    let items = Vec::from_iter(items);
-    html! { @if !items.is_empty() { h2 { (title) } ul { @for it in items { li { (it.shown(names)) } } } } }
 }
 
 fn all_advice(title: &str, all: Vec<Advice>) -> Html {

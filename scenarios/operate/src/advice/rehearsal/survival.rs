@@ -3,7 +3,8 @@
 use redrill::Drill;
 use redrill::drill::node_patterns::ZoneRule;
 use redrill::internal::Runner;
-use redrill_reports::diagnostics::{Block, Diagnostic, RealNames, Section, Sentence, sentence};
+use redrill_reports::diagnostics::{Diagnostic, RealNames, Sentence, sentence};
+use redrill_reports::document::{Block, Section};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::table::{Side, Table};
@@ -73,7 +74,7 @@ pub fn survival(drill: &Drill, hosts: &[ZoneRule]) -> Result<Survival, String> {
         counted(seeds, "short run")
     );
     Ok(Survival {
-        table: Section::new(title, [Block::Lines(table(layout, &failures, &trials))]),
+        table: Section::new(title, [table(layout, &failures, &trials)]),
         failures: failures
             .iter()
             .zip(&harms)
@@ -178,7 +179,7 @@ fn run(
     bench.trials("", &Vec::from_iter(scenarios.iter().map(|it| (it, seeds))))
 }
 
-fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> String {
+fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> Block {
     let mut table =
         Table::new(&["if this fails", "", "slots are back", "because"].map(|it| (it, Side::Left)));
     for (failure, trials) in failures.iter().zip(trials) {
@@ -204,7 +205,7 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> String
             table.row(vec![lost, mark, back, why]);
         }
     }
-    table.render("  ")
+    Block::whole_table(table)
 }
 
 fn why_down(layout: &Layout, trials: &[Trial]) -> Option<Sentence> {

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes};
+use redrill_reports::document::{Block, Document, Section};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
 use super::inquiry::Inquiry;
@@ -208,7 +209,13 @@ fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
         let label = when
             .as_ref()
             .map(|when| format!("If {}: ", when.in_drill()));
-        text += &advice.in_drill().text(&label.unwrap_or_default());
+        let advice = advice.in_drill();
+        let blocks = [
+            Block::paragraph(format!("{}{}.", label.unwrap_or_default(), advice.title)),
+            Block::paragraph(advice.notes.join(" ")),
+            Block::indented([Block::Code(advice.commands.join("\n"))]),
+        ];
+        text += &Document::new([Section::indented("", blocks)]).text(false);
     }
     text.extend(
         tried

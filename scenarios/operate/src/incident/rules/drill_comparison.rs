@@ -8,11 +8,12 @@
 
 use std::collections::BTreeSet;
 
-use redrill_reports::diagnostics::{Block, Diagnostic, Section, Severity};
+use redrill_reports::diagnostics::{Diagnostic, Severity};
+use redrill_reports::document::{Block, Section};
 use redrill_reports::html::{ComparedRow, Comparison};
 use redrill_reports::summary::DrillOutcome;
 use redrill_reports::table::{Side, Table};
-use redrill_reports::text::{TERMINAL_WIDTH, counted};
+use redrill_reports::text::counted;
 
 use super::codes;
 use super::drill_comparison_rows::{Kind, Row, Sides, WRITES_STOP};
@@ -123,7 +124,7 @@ impl Prediction {
             } = row.clone();
             table.row(vec![what, predicted, seen, row.verdict().to_owned()]);
         }
-        let table = Block::Lines(table.render_within(TERMINAL_WIDTH, "  ", 1));
+        let table = Block::table(table, 1);
         let notes = it.notes.iter().map(Block::sentences);
         Section::new(&it.sentence, [table].into_iter().chain(notes))
     }

@@ -1,12 +1,27 @@
 //! The failovers of one run as a table.
 
-use redrill_reports::measures::{Failover, FailoverHow};
-use redrill_reports::summary::RunSummary;
-use redrill_reports::table::{Side, Table};
-use redrill_reports::text::{TERMINAL_WIDTH, rough_time, wrapped};
+use redrill_sim::scenario::Measure;
+
+use crate::document::{Block, Section};
+use crate::results::measures::{Failover, FailoverHow, Measures};
+use crate::results::summary::RunSummary;
+use crate::text::rough_time;
+use crate::text::table::{Side, Table};
+
+pub(super) fn section(run: &RunSummary, measures: &Measures) -> Section {
+    let blocks = if !measures.failovers.is_empty() {
+        table(run, &measures.failovers)
+    } else if measures.lower_bounds.contains_key(&Measure::Failovers) {
+        // The log of an incident has no evidence of roles.
+        vec![Block::sentences("unknown")]
+    } else {
+        vec![Block::sentences("none")]
+    };
+    Section::new("Failovers", blocks)
+}
 
 /// One row per failover. Times are relative to the fault that caused it.
-pub(super) fn table(run: &RunSummary, failovers: &[Failover]) -> String {
+fn table(run: &RunSummary, failovers: &[Failover]) -> Vec<Block> {
     let mut table = Table::new(&[
         ("", Side::Left),
         ("fault at", Side::Right),
@@ -17,17 +32,13 @@ pub(super) fn table(run: &RunSummary, failovers: &[Failover]) -> String {
         ("state ok", Side::Right),
         ("write gap", Side::Right),
     ]);
-    let mut notes = String::new();
+    let mut notes = Vec::new();
     for failover in failovers {
         let after = |ms: Option<f64>| {
             ms.map_or_else(|| "-".to_owned(), |ms| format!("+{}", rough_time(ms)))
         };
         let name = format!("{} to {}", failover.node, failover.promoted);
-        if let Some(note) = failover_note(run, failover) {
-            let note = wrapped(&format!("  {name}: {note}"), TERMINAL_WIDTH);
-            notes.push_str(&note);
-            notes.push('\n');
-        }
+        notes.extend(failover_note(run, failover).map(|note| format!("{name}: {note}")));
         table.row(vec![
             name,
             (failover.fault_at_ms).map_or_else(|| "-".to_owned(), rough_time),
@@ -39,7 +50,10 @@ pub(super) fn table(run: &RunSummary, failovers: &[Failover]) -> String {
             write_gap(failover),
         ]);
     }
-    table.render_within(TERMINAL_WIDTH, "  ", 1) + &notes
+    vec![
+        Block::table(table, 1),
+        Block::indented([Block::list(notes)]),
+    ]
 }
 
 /// What is special about a failover; `None` if a real failure caused it.

@@ -1,4 +1,5 @@
-use super::*;
+use super::{Screen, View};
+use crate::diagnostics::*;
 
 fn numbered(severity: Severity, number: usize) -> Diagnostic {
     Diagnostic::new(severity, codes::NO_REPLICA, format!("title {number}"))

@@ -7,8 +7,8 @@ use redrill_sim::checkers::Invariant;
 use serde::{Deserialize, Serialize};
 
 use super::{Because, Moment, Subject, Tale};
+use crate::document::{Block, Document, Section};
 use crate::results::words::{self, Names, Said, paragraph};
-use crate::text::{TERMINAL_WIDTH, labelled_with_times, wrapped};
 
 /// The events behind an outage, lost writes or a broken invariant. It prints as the terminal shows it.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
@@ -127,20 +127,28 @@ impl Story {
         }
     }
 
+    /// Its title, its events and its notes.
+    pub(crate) fn blocks(&self) -> Vec<Block> {
+        let mut blocks = vec![Block::paragraph(format!("{}.", self.title))];
+        blocks.extend(self.events.iter().map(|event| Block::Event {
+            at_ms: event.at_ms,
+            done_ms: event.at_ms,
+            text: (&event.text).into(),
+        }));
+        blocks.extend(self.notes.iter().map(Block::sentences));
+        blocks
+    }
+
     /// Its lines below the title, for a terminal.
     #[must_use]
     pub fn body(&self) -> String {
-        let events = self.events.iter().map(|event| (event.time(), &event.text));
-        let all = events.chain(self.notes.iter().map(|note| (String::new(), note)));
-        all.map(|(time, text)| labelled_with_times(&words::time_column(&time), text))
-            .collect()
+        Document::new([Section::untitled(self.blocks().split_off(1))]).text(false)
     }
 }
 
 impl fmt::Display for Story {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let title = wrapped(&format!("{}.", self.title), TERMINAL_WIDTH);
-        write!(out, "{title}\n{}", self.body())
+        out.write_str(&Document::new([Section::untitled(self.blocks())]).text(false))
     }
 }
 
@@ -148,9 +156,5 @@ impl StoryEvent {
     /// The index of its record.
     pub(crate) const fn record(&self) -> Option<usize> {
         self.line.checked_sub(2)
-    }
-
-    pub(crate) fn time(&self) -> String {
-        words::clock(self.at_ms)
     }
 }
