@@ -261,7 +261,7 @@ impl Diagnostic {
         sentences.extend(self.consequence.iter().chain(&self.cautions).cloned());
         let mut blocks = vec![Block::Paragraph(Sentence::join(sentences, " "))];
         if details {
-            let more = [&self.evidence[..], &self.details].concat();
+            let more = [&self.evidence[..], &self.details, &[self.tag().into()]].concat();
             blocks.push(folded("More about this", &more));
             let own = self.next_steps.iter().filter(|step| Some(*step) != shared);
             blocks.extend(own.map(|step| step.block(details)));

@@ -58,7 +58,10 @@ fn writes_that_nobody_could_read_are_unknown_in_every_format() {
                 "lost-acked-writes max == 0 is undecided",
             ],
         );
-        assert_says(&file(&folder, "m.md"), &["| lost-acked-writes | unknown |"]);
+        assert_says(
+            &file(&folder, "m.md"),
+            &["acknowledged writes lost: unknown"],
+        );
         let card = r#"lost writes</div><div class="value">unknown<"#;
         assert_says(&file(&folder, "o/report.html"), &[card]);
         let junit = file(&folder, "j.xml");

@@ -194,7 +194,7 @@ fn what_a_search_cannot_answer_is_refused_with_the_way_out() {
             find,
             &options(limits),
         );
-        let error = refused.map(|_| ()).unwrap_err().to_string();
+        let error = crate::one_line(refused.map(|_| ()).unwrap_err());
         assert!(error.contains(help), "{find}: {error}");
     }
 }

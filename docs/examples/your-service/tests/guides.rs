@@ -16,7 +16,7 @@ mod shop {
 }
 
 #[test]
-#[ignore = "50 seeds with a client"]
+#[ignore = "long"]
 fn checkout_survives_a_failover() -> Result<(), Box<dyn std::error::Error>> {
     redrill::Drill::from_file("drills/kill-master.toml")?
         .client("checkout", |cluster| async move {
@@ -34,7 +34,7 @@ fn checkout_survives_a_failover() -> Result<(), Box<dyn std::error::Error>> {
 }
 
 #[test]
-#[ignore = "a search with 60 seeds for each value"]
+#[ignore = "long"]
 #[rustfmt::skip]
 fn a_pause_of_5_s_never_causes_a_failover() -> Result<(), Box<dyn Error>> {
     let options = Options { slo: vec!["failovers max <= 0".into()], ..Options::default() };

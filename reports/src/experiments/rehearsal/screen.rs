@@ -131,11 +131,7 @@ impl Rehearsal {
     }
 
     pub(crate) fn assumed_section(&self) -> Section {
-        let without_effect = self.facts_without_effect().map(Sentence::from);
-        Section::of_sentences(
-            "Assumed",
-            self.assumed.iter().cloned().chain(without_effect),
-        )
+        Section::of_sentences("Assumed", &self.assumed)
     }
 
     fn whole_plan(&self, plan: &Plan) -> Vec<Section> {

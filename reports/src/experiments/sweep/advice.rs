@@ -199,7 +199,7 @@ impl Sweep {
             return Some(OnlyMeasures::FaultVaries(fault));
         }
         let mut goals = self.data.goals.iter().enumerate();
-        let has_idle_goal = goals.any(|(index, goal)| self.had_no_occasion(&goal, index));
+        let has_idle_goal = goals.any(|(index, goal)| self.had_no_occasion(goal, index));
         let has_candidate = self.advice.best() != Some(Judgement::Missed);
         (has_idle_goal && has_candidate).then_some(OnlyMeasures::NothingWentWrong)
     }
@@ -249,7 +249,7 @@ impl Sweep {
         let is_measured = self.false_failovers(index).is_some_and(|rate| {
             rate.estimate > 0.0 || rate.high.is_some_and(|high| high <= FAILURES_PER_YEAR)
         });
-        let is_limited = data.goals.iter().any(|goal| limits_false_failovers(goal));
+        let is_limited = data.goals.iter().any(limits_false_failovers);
         data.has_yearly_rates && is_lower && !is_measured && !is_limited
     }
 

@@ -48,7 +48,7 @@ impl Sweep {
         };
         let ranks = |index: usize| {
             let judged = data.goals.iter().zip(&advice.judged[index]);
-            Vec::from_iter(judged.map(|(goal, it)| Rank::of(&goal, it)))
+            Vec::from_iter(judged.map(|(goal, it)| Rank::of(goal, it)))
         };
         (0..timeouts.len()).find_map(|low| {
             let high = (0..timeouts.len())

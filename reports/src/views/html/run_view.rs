@@ -56,7 +56,7 @@ impl LiveRun {
     pub fn of(run: &RunReport<'_>, summary: &RunSummary, hosts: &[Option<String>]) -> Self {
         let model = Model::new(run.trace, run.findings, run.measures);
         let limits = run.expectations;
-        let assessment = Assessment::new([summary], &limits);
+        let assessment = Assessment::new([summary], limits);
         let answer = assessment.answer(Asker {
             has_remedies: true,
             ..Asker::default()

@@ -8,7 +8,7 @@ use crate::support::root;
 const PAGES: [(&str, &str); 2] = [
     (
         "docs/reference/diagnostics.md",
-        "scenarios/src/diagnosis/rules",
+        "scenarios/operate/src/diagnosis/rules",
     ),
     (
         "docs/reference/log-diagnostics.md",
@@ -20,7 +20,7 @@ const PAGES: [(&str, &str); 2] = [
 const ELSEWHERE: [(&str, &str); 3] = [
     (
         "roles-drift",
-        "scenarios/src/advice/rehearsal/roles_drift.rs",
+        "scenarios/operate/src/advice/rehearsal/roles_drift.rs",
     ),
     (
         "limit-missed limit-unknown",

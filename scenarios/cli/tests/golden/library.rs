@@ -3,14 +3,14 @@
 use std::fs;
 
 use redrill::LIBRARY;
-use redrill::sim::in_parallel;
+use redrill_sim::in_parallel;
 use serde_json::Value;
 
 use super::transcript::Transcript;
 
 #[test]
 fn each_drill_has_its_known_result() {
-    let transcripts = in_parallel(LIBRARY.len(), redrill::cores(), |index| {
+    let transcripts = in_parallel(LIBRARY.len(), redrill::internal::cores(), |index| {
         run(LIBRARY[index].name)
     });
     for (drill, transcript) in LIBRARY.iter().zip(transcripts.unwrap()) {

@@ -23,7 +23,7 @@ impl Transcript {
         let mut inputs = vec![package.join("tests/golden/short.toml")];
         inputs.extend(files_below(&package.join("tests/data")));
         inputs.extend(files_below(
-            &package.join("../tools/tests/incidents/kill-redis-7.4"),
+            &package.join("../operate/tests/incidents/kill-redis-7.4"),
         ));
         for input in inputs {
             fs::copy(&input, folder.path().join(input.file_name().unwrap())).unwrap();

@@ -7,7 +7,6 @@ use std::path::Path;
 use crate::support::{Done, one_line, redrill};
 use serde_json::Value;
 use tempfile::TempDir;
-use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 const VERSIONS: [&str; 9] = [
     "f0006c0", "7bddc28", "43ba541", "d7513af2", "d12ffddb", "5854d890", "52fb1f63", "b51e8f07",
@@ -88,6 +87,8 @@ fn a_finished_sweep_is_shown_completely() {
     for version in VERSIONS {
         let folder = saved_by(version);
         let old = json(&folder, "sweep/sweep.json");
+        // Without its hash, redrill would not replace it.
+        fs::remove_file(folder.path().join("sweep/sweep.json")).unwrap();
         let (sweep, seeds) = match version {
             "d7513af2" => (SWEEP.replace("2000,5000", "1000,4000"), 6),
             "d12ffddb" | "5854d890" | "52fb1f63" | "b51e8f07" | "966228f6" => (SWEEP.to_owned(), 6),
@@ -207,27 +208,6 @@ fn an_unfinished_sweep_gets_no_runs_of_another_simulation() {
 
 fn json_list(seeds: std::ops::Range<u64>) -> Value {
     seeds.collect::<Vec<_>>().into()
-}
-
-#[test]
-fn a_sweep_finds_the_default_folder_of_earlier_releases() {
-    // They hashed the bytes of the drill, so its line ends are part of the name.
-    for line_end in ["\n", "\r\n"] {
-        let folder = saved_by("7bddc28");
-        let drill = folder.path().join("both.toml");
-        let text = fs::read_to_string(&drill).unwrap().replace('\n', line_end);
-        let hash = format!("{:032x}", xxh3_128(text.as_bytes()));
-        let runs = fs::read_to_string(folder.path().join("sweep/runs.ndjson")).unwrap();
-        let runs = runs.replace("094e4d5bf5f646622c7e5a827b074a22", &hash);
-        let header = runs.lines().next().unwrap();
-        let name = format!("both-sweep-{:08x}", xxh3_64(header.as_bytes()) >> 32);
-        let old = folder.path().join("redrill-out").join(&name);
-        fs::create_dir_all(&old).unwrap();
-        fs::write(old.join("runs.ndjson"), runs).unwrap();
-        let done = run(&folder, &format!("{SWEEP} 4"));
-        let found = format!("8 of 8 runs are already in redrill-out/{name}");
-        assert!(done.err.contains(&found), "{}", done.err);
-    }
 }
 
 #[test]

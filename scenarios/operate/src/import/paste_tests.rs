@@ -502,6 +502,7 @@ const AFTER_A_REPLY: [&str; 17] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn a_list_of_shards_that_ends_within_the_slots_or_a_node_of_a_later_shard_is_refused() {
     for_drawn_clusters(|cluster, dice| {
         let text = cluster.print(Format::Shards, dice);

@@ -187,7 +187,7 @@ fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Opti
     let (mut next, mut has_hope) = (count, true);
     let mut is_open = false;
     for (goal, judged) in data.goals.iter().zip(&advice.judged[index]) {
-        let seeds = if is_rate(&goal) {
+        let seeds = if is_rate(goal) {
             count.with_weather
         } else {
             count.seeds
@@ -203,7 +203,7 @@ fn more(sweep: &SweepResult, index: usize, count: Count, budget: Budget) -> Opti
         } else if !is_met || !is_clear && seeds < budget.planned {
             is_open = true;
             next.seeds = next.seeds.max(budget.doubled(seeds));
-            if is_rate(&goal) {
+            if is_rate(goal) {
                 next.with_weather = budget.doubled(seeds);
             }
         }

@@ -263,7 +263,9 @@ fn the_error_of_a_program_is_the_headline_without_the_password() {
         Err::<(), _>(format!("no {}", it.password().unwrap()))
     });
     let (result, page) = run(&drill);
-    assert!(page.contains("invalid\">The client shop failed: &quot;no "));
+    assert!(
+        page.contains("invalid\"><section class=\"blocks\"><p>The client shop failed: &quot;no ")
+    );
     assert!(!page.contains("S3cret") && !format!("{result:?}").contains("S3cret"));
 }
 
@@ -395,7 +397,7 @@ fn the_program_that_failed_first_is_the_headline() {
     let (_, page) = run(&drill("")
         .client("shop", fails(200))
         .client("web", fails(100)));
-    assert!(page.contains("invalid\">The client web failed"));
+    assert!(page.contains("invalid\"><section class=\"blocks\"><p>The client web failed"));
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn basis(sweep: &Sweep) -> String {
             "False failovers with this choice: {} per year.",
             Figures::of(sweep).count(rate)
         );
-        if !data.goals.iter().any(|goal| limits_false_failovers(goal)) {
+        if !data.goals.iter().any(limits_false_failovers) {
             line += " No objective limits this rate.";
         }
         lines.push(line);
@@ -211,7 +211,7 @@ impl Page<'_> {
         if advice.best() == Some(Judgement::Missed) {
             return "None of these configurations meets every objective. Compare what each one costs.".to_owned();
         }
-        let why = match data.goals.iter().any(|goal| limits_false_failovers(goal)) {
+        let why = match data.goals.iter().any(limits_false_failovers) {
             true => "This sweep cannot show that false failovers would be rare enough.",
             false => {
                 "No objective limits the rate of false failovers. Add one to --expect, \

@@ -101,7 +101,7 @@ impl Page<'_> {
             let what = format!("show less than one false failover per {period}");
             (what, needed_ms(1.0 / days))
         });
-        let aims: Vec<_> = match data.goals.iter().any(|goal| limits_false_failovers(goal)) {
+        let aims: Vec<_> = match data.goals.iter().any(limits_false_failovers) {
             true => vec![("meet the objective".to_owned(), record.needed_ms)],
             false => examples.collect(),
         };
@@ -118,7 +118,7 @@ impl Page<'_> {
     fn needs_longer_record(&self, configuration: usize) -> bool {
         let Sweep { data, advice, .. } = self.sweep;
         let mut goals = data.goals.iter().zip(&advice.judged[configuration]);
-        (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, &goal, it)))
+        (data.recorded_ms).is_some_and(|ms| goals.any(|(goal, it)| is_too_short(ms, goal, it)))
     }
 
     /// Says what the drill cannot show, and how to change that.
@@ -195,7 +195,7 @@ impl Page<'_> {
             let is_range = goal.statistic == GoalStatistic::PerDay && self.sweep.has_drift();
             match judged.estimate {
                 Some(estimate) if is_exact && !is_range => {
-                    format!("{} (estimate: {})", goal.text, in_unit_of(&goal, estimate))
+                    format!("{} (estimate: {})", goal.text, in_unit_of(goal, estimate))
                 }
                 Some(_) | None => goal.text.clone(),
             }

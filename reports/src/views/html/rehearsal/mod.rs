@@ -8,6 +8,7 @@ use super::advice::advice;
 use super::stage::{self, still};
 use super::{header, lead};
 use crate::diagnostics::{RealNames, Sentence, sentence};
+use crate::document::{Block, Section};
 use crate::experiments::rehearsal::{Otherwise, Plan, Rehearsal, Rehearsed, Runs};
 use crate::results::advice::Advice;
 
@@ -26,6 +27,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         ..it.advice.shown(names)
     });
     let answer = rehearsal.answer();
+    let without_effect = Section::untitled(rehearsal.facts_without_effect().map(Block::paragraph));
     let body = html! {
         (header::plain(&format!("Rehearsal, {date}"), None))
         main {
@@ -39,7 +41,7 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
             (answer.questions_and_notes(true).html())
             (answer.document(rehearsal.plan.iter().map(Plan::rejected_section)).html())
             (all_advice("On the day", emergencies.collect()))
-            (answer.document([rehearsal.assumed_section()]).html())
+            (answer.document([rehearsal.assumed_section(), without_effect]).html())
             h2 { "What happened, and how to repeat it" }
             @if let Some(legend) = rehearsal.real_names.legend() { p.note { (legend) } }
             div.command { code { (command) } }

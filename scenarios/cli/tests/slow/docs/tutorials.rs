@@ -205,16 +205,21 @@ fn each_recipe_is_a_drill_that_passes_without_a_warning() {
 fn the_rust_tests_of_the_manual_are_those_of_the_example() {
     let example = root().join("docs/examples/your-service");
     let read = |name| fs::read_to_string(example.join(name)).unwrap();
-    let (tests, cluster) = (read("tests/tutorial.rs"), read("cluster.toml"));
+    let tests = read("tests/tutorial.rs") + &read("tests/guides.rs");
     let pages = [
         "README.md",
         "scenarios/README.md",
         "docs/tutorials/rust.md",
+        "docs/guides/breaking-points.md",
+        "docs/guides/clients.md",
+        "docs/guides/hunt.md",
         "docs/guides/rust.md",
     ];
     for block in pages.into_iter().flat_map(|name| Page::read(name).blocks) {
         if block.code.starts_with("# cluster.toml") {
-            assert_eq!(block.code, cluster);
+            assert_eq!(block.code, read("cluster.toml"));
+        } else if block.code.starts_with("# pause.toml") {
+            assert_eq!(block.code, read("pause.toml"));
         } else if block.language == "rust" {
             let mut lines = block.code.lines().filter(|line| !line.starts_with("use "));
             assert_eq!(lines.find(|line| !tests.contains(line.trim())), None);

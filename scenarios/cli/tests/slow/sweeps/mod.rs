@@ -413,7 +413,7 @@ fn a_finished_sweep_is_not_run_again() {
     for words in [
         "redrill sweep two-faults.toml --set",
         "current",
-        "<h2 id=\"advice\">",
+        "<h2>Advice</h2>",
     ] {
         assert!(page.contains(words), "{words}");
     }

@@ -23,9 +23,9 @@ use crate::import::read::{cluster_info, lists, merged};
 /// What is known of a real cluster.
 ///
 /// ```
-/// # fn main() -> Result<(), crate::import::ImportError> {
+/// # fn main() -> Result<(), redrill_operate::import::ImportError> {
 /// # let nodes = "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8 10.1.0.1:6379@16379 myself,master - 0 0 1 connected 0-16383";
-/// use crate::import::RealCluster;
+/// use redrill_operate::import::RealCluster;
 ///
 /// let cluster = RealCluster::parse(nodes, "nodes.txt")?.with_config("appendonly yes", "redis.conf")?;
 /// let drill = cluster.drill("mine", &[])?;

@@ -56,7 +56,7 @@ pub(crate) fn write(layout: &Layout, stages: &[Stage<'_>]) -> Result<String, Unk
             stage.change.title.shown(names),
             Sentence::join(stage.notes, " ").shown(names)
         ));
-        let shell = Shell::for_layout(&stage.prepared);
+        let shell = Shell::for_layout(stage.prepared);
         let mut writer = Lines::new(&shell);
         lines += &writer.of_change(stage.change, number)?;
         functions += &writer.functions;
