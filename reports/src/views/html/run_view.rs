@@ -36,6 +36,7 @@ const KEYS: [(&str, &str); 7] = [
 
 /// What a page needs to show another run. The texts are HTML.
 #[derive(Clone, Debug)]
+#[cfg(feature = "command")]
 pub struct LiveRun {
     pub headline: String,
     /// Whether nothing has happened, and nothing is expected.
