@@ -1,5 +1,7 @@
 //! What the nodes reported on the way to a promotion, and which masters could vote.
 
+use std::collections::BTreeMap;
+
 use litemap::LiteMap;
 use redrill_node::{
     Fact, FailoverKind, FailoverObstacle, NodeId, RoleChange, SlotRange, VoteRefusal,
@@ -8,6 +10,7 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{ClientNumber, Event, FaultKind, NodeNumber, Record};
+use serde::{Deserialize, Serialize};
 
 use super::time::Changes;
 use super::{Fault, Nodes, Span};
@@ -99,13 +102,13 @@ impl Promotion {
 }
 
 /// A request for votes, and its answers.
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Election {
     pub(crate) needed: u16,
     pub(crate) votes: u16,
     /// The other masters that have neither refused, nor has their vote arrived.
     pub(crate) silent: Vec<NodeNumber>,
-    pub(crate) refusals: LiteMap<NodeNumber, VoteRefusal>,
+    pub(crate) refusals: BTreeMap<NodeNumber, VoteRefusal>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -134,7 +137,7 @@ pub(crate) enum MasterLink {
 }
 
 /// The masters of one moment.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Masters {
     /// That of the largest side.
     pub(crate) quorum: Quorum,

@@ -11,6 +11,7 @@ use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::log::trace::ErrorCode;
 use redrill_sim::succession::{Link, Refusal, Settings};
 use redrill_sim::trace::{Evidence, FailoverKind, FaultKind, NodeNumber, PauseKind};
+use serde::{Deserialize, Serialize};
 
 use super::{
     Absence, Cause, ClientError, Election, Failover, Fault, History, MasterLink, Masters,
@@ -20,7 +21,7 @@ use super::{
 /// After `CLUSTER FORGET`, a node ignores gossip about that peer for so long.
 const BANNED_US: u64 = 60_000_000;
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Obstacle {
     NoReplica,
     /// The last replica had moved to this master.
@@ -54,7 +55,7 @@ impl Obstacle {
 }
 
 /// What kept one replica from taking over.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Unfit {
     Absent,
     NoFailover,

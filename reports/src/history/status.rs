@@ -4,12 +4,13 @@ use redrill_node::StateReason;
 use redrill_sim::checkers::ClusterModel;
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::trace::{ClientNumber, Evidence, FaultKind, NodeNumber, PauseKind};
+use serde::{Deserialize, Serialize};
 
 use super::nodes::replicas;
 use super::{Absence, Fault, Nodes, Span};
 
 /// Why no write is executed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Cause {
     Dead,
     Stalled(PauseKind),

@@ -1,13 +1,14 @@
 //! Spans, lengths, and values that change. Times are µs since the run began.
 
+use serde::{Deserialize, Serialize};
+
 use redrill_sim::trace::{Event, Phase, Record};
-use serde::Serialize;
 
 /// Results do not list shorter interruptions one by one.
 pub(crate) const NOTABLE_US: u64 = 1_000_000;
 
 /// A time span from `from_us` (inclusive) to `to_us` (exclusive).
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Span {
     pub from_us: u64,
     pub to_us: u64,
@@ -55,7 +56,7 @@ impl Span {
 }
 
 /// How long something lasted.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Length {
     pub(crate) us: u64,
     /// Whether we saw only a part of it, as when the drill ended first.

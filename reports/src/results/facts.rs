@@ -3,6 +3,8 @@
 //! `measures` finds these facts, `summary/answer` selects among them, and `words` has the sentence for each. If a sentence would be
 //! false for some runs, those runs need another kind of fact. A length is that of the whole condition, not of its overlap
 //! with an outage.
+//!
+//! A result saves them, so one that is read again gives the same answer. A change of these types is a change of that format.
 
 use std::mem::discriminant;
 
@@ -10,23 +12,14 @@ use redrill_node::{Bug, FailoverKind, SlotRange};
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{ClientNumber, NodeNumber, PauseKind};
+use serde::{Deserialize, Serialize};
 
 use crate::history::{Cause, Length, Masters, Obstacle, Span};
 
 pub(crate) type Nodes = Vec<NodeNumber>;
 
-/// JSON has the sentences of a result, and not its facts. A result that was read from JSON still equals the original.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Unsaved<T>(pub(crate) T);
-
-impl<T> PartialEq for Unsaved<T> {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
 /// What happened at one moment of a story.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum StoryFact {
     Fault(Injected),
     Replica(NodeNumber, ReplicaFact),
@@ -38,7 +31,7 @@ pub(crate) enum StoryFact {
 }
 
 /// What a step or the weather has done.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Injected {
     Crash(Victims, CrashKind),
     Restart(Victims),
@@ -80,7 +73,7 @@ impl Injected {
     }
 }
 
-#[derive(Clone, PartialEq, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Victims {
     pub(crate) masters: Nodes,
     pub(crate) replicas: Nodes,
@@ -100,7 +93,7 @@ impl Victims {
     }
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum ReplicaFact {
     Detached {
         for_us: u64,
@@ -123,7 +116,7 @@ pub(crate) enum ReplicaFact {
     },
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum MasterFact {
     /// Its event loop is blocked.
     Blocked(PauseKind, Length),
@@ -177,20 +170,20 @@ impl MasterFact {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Detection {
     pub(crate) timeout_us: u64,
     pub(crate) rest_us: u64,
 }
 
 /// How an absence has ended.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Return {
     Start,
     WakeUp,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum ClusterFact {
     NoElection(Masters),
     /// All healthy masters stop because of another shard.
@@ -208,7 +201,7 @@ pub(crate) enum ClusterFact {
     Violation(Invariant),
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum DataFact {
     FirstLost(Write),
     LastKept {
@@ -223,7 +216,7 @@ pub(crate) enum DataFact {
     },
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Write {
     pub(crate) node: NodeNumber,
     /// `None` for that of a client.
@@ -231,7 +224,7 @@ pub(crate) struct Write {
 }
 
 /// Why a failover came late, or not at all.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Delay {
     pub(crate) masters: Nodes,
     pub(crate) obstacle: Obstacle,
@@ -241,7 +234,7 @@ pub(crate) struct Delay {
     pub(crate) are_back: bool,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Lost {
     pub(crate) writes: u64,
     /// The one that has acknowledged them.
@@ -253,7 +246,7 @@ pub(crate) struct Lost {
     pub(crate) emptied: Option<NodeNumber>,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum WhyLost {
     SplitBrain,
     NotReplicated,
@@ -271,7 +264,7 @@ pub(crate) enum WhyLost {
 }
 
 /// What some outages with one story meant for clients.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Impact {
     pub(crate) down: Down,
     pub(crate) felt: Felt,
@@ -333,7 +326,7 @@ impl Impact {
 }
 
 /// A time without a successful write.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Gap {
     pub(crate) length: Length,
     pub(crate) access: Access,
@@ -344,7 +337,7 @@ pub(crate) struct Gap {
 }
 
 /// All commands that have failed in a run.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Failing {
     pub(crate) access: Access,
     pub(crate) shards: Nodes,
@@ -352,7 +345,7 @@ pub(crate) struct Failing {
     pub(crate) span: Span,
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Reads {
     Worked,
     FailedFor(u64),
@@ -361,7 +354,7 @@ pub(crate) enum Reads {
 }
 
 /// The fault after which an outage is named.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Origin {
     /// As the file numbers it.
     pub(crate) step: Option<u32>,
@@ -372,7 +365,7 @@ pub(crate) struct Origin {
     pub(crate) pause_us: Option<u64>,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Down {
     pub(crate) scope: Scope,
     pub(crate) shortest_us: u64,
@@ -381,7 +374,7 @@ pub(crate) struct Down {
 }
 
 /// A shard has the name of its first master.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Scope {
     Part(NodeNumber, Vec<SlotRange>),
     Shards(Nodes),
@@ -413,7 +406,7 @@ impl Scope {
 }
 
 /// The worst is the last.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum End {
     Recovered,
     WithLogs,
@@ -421,7 +414,7 @@ pub(crate) enum End {
     Never,
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Felt {
     Failed(Access),
     /// The old master still served other clients.
@@ -437,14 +430,14 @@ pub(crate) enum Felt {
     Unnoticed,
 }
 
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Access {
     All,
     Writes,
     Reads,
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Resolution {
     Elected(Nodes),
     ElectedLate(Nodes),
@@ -461,7 +454,7 @@ pub(crate) enum Resolution {
 }
 
 /// What went wrong although the master of a shard served.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Aside {
     pub(crate) span: Span,
     pub(crate) trouble: Trouble,
@@ -480,7 +473,7 @@ impl Aside {
     }
 }
 
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Trouble {
     Stranded(Stranded),
     Unprotected {
@@ -514,7 +507,7 @@ pub(crate) enum Trouble {
 }
 
 /// The figures of one program, without those of other clients.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct OwnFigures {
     pub(crate) client: ClientNumber,
     /// The longest, if it was notable.
@@ -525,7 +518,7 @@ pub(crate) struct OwnFigures {
 }
 
 /// A time in which a program had no success with a shard.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Standstill {
     pub(crate) client: ClientNumber,
     pub(crate) is_write: bool,
@@ -535,7 +528,7 @@ pub(crate) struct Standstill {
 }
 
 /// A program that recovered much later than its shard.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Late {
     pub(crate) standstill: Standstill,
     pub(crate) shard: NodeNumber,
@@ -544,7 +537,7 @@ pub(crate) struct Late {
 }
 
 /// What it did for most of the time after the shard was back.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Meanwhile {
     /// From the new master.
     IsCutOff,
@@ -556,7 +549,7 @@ pub(crate) enum Meanwhile {
 }
 
 /// Clients whose commands failed at masters that served.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Stranded {
     pub(crate) clients: Vec<ClientNumber>,
     pub(crate) masters: Nodes,
@@ -568,7 +561,7 @@ pub(crate) struct Stranded {
     pub(crate) is_lost: bool,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Hurdle {
     NoContact,
     OldAddress,
@@ -581,7 +574,7 @@ pub(crate) enum Hurdle {
 }
 
 /// What other runs, without a known bug, have shown.
-#[derive(Clone, Copy, PartialEq, Debug)]
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 pub enum Blame {
     Cause(Bug),
     LikeliestCause(Bug),
@@ -589,7 +582,7 @@ pub enum Blame {
 }
 
 /// An outage that no failover has ended, and that no step expects.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Unexpected {
     pub(crate) shard: NodeNumber,
     pub(crate) length: Length,
@@ -598,7 +591,7 @@ pub(crate) struct Unexpected {
     pub(crate) accepted_by: Option<(u32, Accepted)>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Unanswered {
     NoFailover,
     AfterFailover,
@@ -606,7 +599,7 @@ pub(crate) enum Unanswered {
     Refused,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum Accepted {
     Any,
     Failover,
@@ -614,7 +607,7 @@ pub(crate) enum Accepted {
 }
 
 /// What to do about the cluster. The audit has a drill for each change, in which a run confirms it.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Remedy {
     NormalFailover,
     FasterFailover {

@@ -113,9 +113,8 @@ impl Drill {
             if let Some(stuck) = assessment.stuck_program() {
                 warnings::show(&stuck);
             }
-            let lines = assessment.explanations();
-            for line in lines.iter().filter(|line| line.is_warning()) {
-                warnings::show(&line.text);
+            for warning in assessment.warnings() {
+                warnings::show(&warning);
             }
             outcome
                 .summary

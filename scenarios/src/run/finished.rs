@@ -3,7 +3,7 @@
 use redrill_reports::expectations::EvaluatedExpectation;
 use redrill_reports::html::{self, RunReport};
 use redrill_reports::measures::Story;
-use redrill_reports::summary::{Assessment, RunSummary, explanations};
+use redrill_reports::summary::{Assessment, RunSummary};
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
@@ -42,7 +42,7 @@ impl FinishedRun<'_> {
 impl FinishedRun<'_> {
     /// With a time of the drill, the page opens at that.
     pub fn report_at(&self, opens_ms: Option<u32>) -> Option<String> {
-        let explanations = explanations(std::slice::from_ref(self.summary));
+        let explanations = self.summary.explanations();
         let report = self.report_data(&explanations)?;
         Some(html::report_with(
             &report,

@@ -2,6 +2,8 @@
 
 use std::sync::OnceLock;
 
+use redrill_reports::saved;
+
 use crate::result::{list, text};
 use crate::run::Run;
 use crate::sentences;
@@ -31,11 +33,18 @@ pub(crate) fn check(run: &Run) {
             sentence
         );
     }
+    check_saved(run);
     check_failures(run, &markdown);
     check_answers(run, &markdown.replace("**", ""));
     let answer = markdown.split("<details>").next().unwrap();
     check_answer(run, answer);
     check_answer(run, &run.outcome.to_string());
+}
+
+fn check_saved(run: &Run) {
+    let again = saved::summary(run.json.clone()).unwrap().markdown();
+    let fits = again == run.outcome.summary.markdown();
+    require!(run, fits, "the saved result gives another answer", again);
 }
 
 /// What a reader sees first has the verdict, all lost writes, and an outage that is as bad as any.

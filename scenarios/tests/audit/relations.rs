@@ -316,7 +316,9 @@ fn swept(run: &Run) {
     });
     finished.unwrap();
     let mut without_stories = run.json["runs"][0].clone();
-    without_stories.as_object_mut().unwrap().remove("stories");
+    for field in ["stories", "facts"] {
+        without_stories.as_object_mut().unwrap().remove(field);
+    }
     require_equal(
         run,
         "run and sweep disagree",

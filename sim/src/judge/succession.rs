@@ -4,6 +4,7 @@
 //! `election.rs`.
 
 use redrill_node::Config;
+use serde::{Deserialize, Serialize};
 
 use super::cluster_state::{self, Member, Quorum, Role};
 
@@ -26,7 +27,7 @@ pub const fn quorum(voters: usize) -> usize {
 }
 
 /// The settings of a node that decide whether and when it replaces its master.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Settings {
     /// `cluster-node-timeout`.
     pub node_timeout_us: u64,

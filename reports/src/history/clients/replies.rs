@@ -6,6 +6,7 @@ use litemap::LiteMap;
 use redrill_node::SlotRange;
 use redrill_sim::log::trace::ErrorCode;
 use redrill_sim::trace::{NodeNumber, Outcome};
+use serde::{Deserialize, Serialize};
 
 use super::{Clients, Finished};
 use crate::history::{NOTABLE_US, Span};
@@ -13,7 +14,7 @@ use crate::history::{NOTABLE_US, Span};
 /// Operations are ordered by their ends. We do not look for one that took longer than this beyond a span.
 const LONGEST_US: u64 = 10 * NOTABLE_US;
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub(crate) enum ClientError {
     ClusterDown,
     Reply(ErrorCode),

@@ -44,7 +44,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{History, RunTimes, ms, since_ms};
 pub use crate::results::facts::Blame;
-use crate::results::facts::Unsaved;
 use crate::results::summary::weather_run::WeatherRun;
 use crate::statistics::quantile;
 
@@ -154,8 +153,9 @@ pub struct Measures {
     /// One for each outage, each group of lost writes, and the first broken invariant. Sweeps have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stories: Vec<Story>,
-    #[serde(skip)]
-    pub(crate) facts: Unsaved<Option<Box<RunFacts>>>,
+    /// `None` in a sweep, and in a result of 0.9 or older.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) facts: Option<Box<RunFacts>>,
     /// For how long each master was away that was replaced although it had only paused, or had not failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replaced_after_pauses_ms: Vec<f64>,
@@ -313,7 +313,7 @@ impl Measures {
             lower_bounds,
             ..Self::default()
         };
-        measures.facts = Unsaved(Some(Box::new(RunFacts {
+        measures.facts = Some(Box::new(RunFacts {
             steps: log.steps(),
             failing: run_facts::failing(history),
             names: log.names,
@@ -324,7 +324,7 @@ impl Measures {
             unexpected: Vec::new(),
             has_script_returned: None,
             has_replaced_script: failovers::has_replaced_script(history),
-        })));
+        }));
         measures.upper_bounds = upper_bounds::of(history, &measures);
         measures.assert_consistent();
         measures

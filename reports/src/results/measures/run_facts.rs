@@ -1,6 +1,8 @@
-//! All that the answer about one run is made from. JSON has the same in words.
+//! All that the answer about one run is made from. The other fields of the measures have the same in words.
 
 use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
 
 use super::Measures;
 use super::stories::{Moment, Subject, Tale};
@@ -8,7 +10,7 @@ use crate::history::{ClientError, History, Span};
 use crate::results::facts::{Access, Aside, Blame, Failing, Impact, Lost, OwnFigures, Unexpected};
 use crate::results::words::{Names, paragraph};
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RunFacts {
     pub(crate) names: Names,
     /// One for each of [`Measures::stories`].
@@ -52,25 +54,24 @@ impl RunFacts {
 }
 
 impl Measures {
-    /// `None` in a sweep, and in a result that was read from JSON.
     pub(crate) fn facts(&self) -> Option<&RunFacts> {
-        self.facts.0.as_deref()
+        self.facts.as_deref()
     }
 
     pub(crate) fn facts_mut(&mut self) -> Option<&mut RunFacts> {
-        self.facts.0.as_deref_mut()
+        self.facts.as_deref_mut()
     }
 
     /// They would be most of a sweep.
     pub fn forget_stories(&mut self) {
         self.stories = Vec::new();
-        self.facts.0 = None;
+        self.facts = None;
     }
 
     /// Names a known Redis bug as the cause of an outage, and of the other outages in its story.
     /// If `outage` is `None`, it names the bug as the cause of the broken invariant.
     pub fn blame_known_bug(&mut self, outage: Option<usize>, blame: Blame) {
-        let Some(RunFacts { tales, names, .. }) = self.facts.0.as_deref_mut() else {
+        let Some(RunFacts { tales, names, .. }) = self.facts.as_deref_mut() else {
             return;
         };
         let found = tales

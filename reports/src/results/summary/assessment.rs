@@ -12,7 +12,7 @@ use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
 use crate::results::measures::Measures;
 
-/// The sentence that a released list of [`RunSummary`] has about an issue. The list decides the kind of the issue, and
+/// The sentence that a list of [`RunSummary`] has about an issue. The list decides the kind of the issue, and
 /// the sentence can only be shown.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Shown<'a>(&'a str);
@@ -119,7 +119,7 @@ impl RunSummary {
         Some(errors.find(|error| !measured.contains(error))?.as_str())
     }
 
-    /// As the file has it. A result that was read from JSON does not know which steps `each` has made.
+    /// As the file has it. A result without its facts does not know which steps `each` has made.
     #[must_use]
     pub fn number_of_step(&self, step: u16) -> u32 {
         let facts = self.measures.as_ref().and_then(Measures::facts);

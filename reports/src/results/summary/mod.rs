@@ -1,11 +1,9 @@
 //! The summary of a drill's runs, which `--format json` prints.
 
-mod account;
 mod answer;
 mod answers;
 mod assessment;
 mod details;
-mod explanations;
 mod failures;
 mod faultless;
 mod formats;
@@ -35,7 +33,6 @@ pub use crate::results::words::{Said, rows::Reader};
 pub use crate::statistics::Quantiles;
 pub use answer::{Answer, Asker, Label};
 pub use assessment::{Assessment, Issue};
-pub use explanations::explanations;
 pub use failures::{Failure, measured};
 pub use invariants::{PASSED, by_result};
 pub use invocation::{Invocation, ON_CLUSTER, SEED_VARIABLE, command_line};
@@ -477,7 +474,7 @@ impl Summary {
             config: BTreeMap::new(),
             outcome,
             verdict,
-            explanations: explanations(&runs),
+            explanations: Assessment::new(&runs, &[]).explanations(),
             seeds,
             interrupted: false,
             runs,

@@ -107,7 +107,7 @@ pub(crate) fn why(why: &WhyLost) -> Said {
     }
 }
 
-/// For the released `explanations`, with the words of the ledger.
+/// For the details, with the words of the ledger.
 pub(crate) fn cause(words: &str, is_only: bool) -> Said {
     say!(
         "The {}: {words}.",

@@ -6,13 +6,14 @@ use redrill_sim::checkers::slot_map::describe_slots;
 use redrill_sim::log::trace::StepNumbers;
 use redrill_sim::trace::{ClientNumber, NodeNumber, Trace};
 use redrill_sim::words;
+use serde::{Deserialize, Serialize};
 
 use crate::results::facts::{Scope, Victims};
 
 /// Longer lists of nodes are cut off.
 const MAX_NAMES: usize = 4;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Names {
     nodes: Vec<String>,
     clients: Vec<String>,

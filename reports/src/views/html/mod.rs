@@ -90,7 +90,7 @@ pub struct RunReport<'a> {
     pub steps: &'a [EvaluatedStep],
     /// The worst result of the invariants and of all expectations.
     pub outcome: DrillOutcome,
-    /// What happened and why, see [`crate::results::summary::explanations`].
+    /// What happened and why, see [`Assessment::explanations`].
     pub explanations: &'a [String],
     /// The command that reproduces the run.
     pub command: &'a str,

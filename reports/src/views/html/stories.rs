@@ -23,10 +23,7 @@ pub(super) fn key(story: &Story) -> String {
 /// The caller's explanations can have more than the assessment, such as the assumptions of a drill.
 pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunReport<'_>) -> Html {
     let known = assessment.explanations();
-    let further = run
-        .explanations
-        .iter()
-        .filter(|text| known.iter().all(|line| line.text != **text));
+    let further = run.explanations.iter().filter(|text| !known.contains(text));
     let listed: Vec<String> = assessment.stories().into_iter().map(key).collect();
     html! {
         div.explanations {
@@ -48,7 +45,7 @@ pub(super) fn of_seeds(assessment: &Assessment<'_>) -> Html {
     html! {
         @if !lines.is_empty() {
             h2 { "The worst of each kind" }
-            div.explanations { @for line in lines { p { (line.text) } } }
+            div.explanations { @for line in lines { p { (line) } } }
         }
     }
 }

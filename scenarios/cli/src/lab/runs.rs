@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use redrill::internal::{Depth, replace_passwords};
 use redrill::{Drill, FinishedRun};
 use redrill_reports::html::{LiveRun, Observed};
-use redrill_reports::summary::{Invocation, RunSummary, explanations};
+use redrill_reports::summary::{Invocation, RunSummary};
 use redrill_sim::panics;
 use serde_json::json;
 
@@ -129,7 +129,7 @@ impl Task {
 
 /// Its JSON is `RunPicture` in `page/types.d.ts`.
 fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<Shown> {
-    let explanations = explanations(std::slice::from_ref(run.summary));
+    let explanations = run.summary.explanations();
     let scenario = task.drill.scenario();
     let hosts = (0..scenario.cluster.nodes.len())
         .map(|node| Some(scenario.deployment.host(node)?.name.clone()));

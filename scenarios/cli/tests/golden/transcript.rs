@@ -125,6 +125,10 @@ fn make_portable(json: &mut Value) {
             if let Some(seconds) = fields.get_mut("took_s") {
                 *seconds = "[time]".into();
             }
+            // The sentences beside them say the same, and are easier to review.
+            if fields.contains_key("failovers") {
+                fields.remove("facts");
+            }
             fields.values_mut().for_each(make_portable);
         }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}

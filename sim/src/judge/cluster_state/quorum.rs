@@ -3,10 +3,12 @@
 //! A FAIL mark, an election and `cluster_state:ok` each need more than half of the masters with slots. Dead masters
 //! count too, until a replica has replaced them.
 
+use serde::{Deserialize, Serialize};
+
 use super::{Known, Missing, State};
 
 /// The masters with slots, as one side of the cluster sees them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Quorum {
     pub voters: usize,
     pub reachable: usize,

@@ -1,4 +1,4 @@
-//! A [`Cause`] as the released [`DeadEnd`].
+//! A [`Cause`] as a [`DeadEnd`].
 
 use std::collections::BTreeSet;
 

@@ -22,6 +22,7 @@ mod replicas;
 mod story;
 
 use redrill_sim::checkers::{Findings, Invariant};
+use serde::{Deserialize, Serialize};
 
 pub use self::because::Because;
 pub(super) use self::course::Course;
@@ -32,7 +33,7 @@ use self::of_loss::Loss;
 pub use self::story::{Story, StoryEvent, StoryEventKind};
 use crate::results::facts::{Blame, Impact, Lost};
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Tale {
     pub(crate) subject: Subject,
     /// In the order of their times.
@@ -40,7 +41,7 @@ pub(crate) struct Tale {
     pub(crate) blame: Option<Blame>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum Subject {
     /// With indexes of [`Measures::outages`](super::Measures::outages).
     Outage(Box<Impact>, Vec<usize>),

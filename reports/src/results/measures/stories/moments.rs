@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use redrill_sim::trace::NodeNumber;
+use serde::{Deserialize, Serialize};
 
 use super::{Because, StoryEventKind as Kind};
 use crate::results::facts::StoryFact;
@@ -32,7 +33,7 @@ const DETAILS: [(Kind, usize); 11] = [
     (Kind::Promotion, 2),
 ];
 
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct Moment {
     /// Its index in the log.
     pub(crate) record: usize,

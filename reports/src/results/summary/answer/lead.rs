@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::scenario::{Measure, Statistic};
 
+use super::explanations::quiet_failovers;
 use super::{Assessment, Episode, RunSummary, Shown};
 use crate::results::facts::{Access, Aside, End, Felt, Impact, Resolution, Scope};
 use crate::results::measures::{Measures, programs};
-use crate::results::summary::explanations::quiet_failovers;
 use crate::results::words::lead::{self, OfRuns};
 use crate::results::words::{Said, losses, rows};
 
@@ -70,12 +70,12 @@ impl<'a> Assessment<'a> {
         let felt = match (shown, self.runs.len()) {
             (Some(shown), 1) => self.of_one_run(shown, episode),
             (Some(shown), _) => self.of_runs(shown),
-            // A result from a file has its facts only as sentences.
+            // An old result has only sentences.
             (None, _) => self
                 .explanations()
                 .into_iter()
                 .take(1)
-                .map(|line| Said::quote(line.text))
+                .map(Said::quote)
                 .collect(),
         };
         let mut losses = self

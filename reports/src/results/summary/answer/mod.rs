@@ -4,7 +4,9 @@
 //! the message of a failed test all show one [`Answer`].
 
 mod episode;
+mod explanations;
 mod lead;
+mod notes;
 mod programs;
 mod remedies;
 mod rows;

@@ -4,10 +4,10 @@ use litemap::LiteMap;
 use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::trace::NodeNumber;
 
+use super::explanations::problem;
 use super::{Asker, Assessment, Episode, Label, Row, Shown, lead};
 use crate::history::Cause;
 use crate::results::facts::{Aside, MasterFact, StoryFact, Trouble};
-use crate::results::summary::explanations::problem;
 use crate::results::words::{Said, losses, programs, rows};
 
 /// Of each of the lists in one row.
@@ -115,7 +115,8 @@ impl Assessment<'_> {
         episode: &Episode<'_>,
         asker: Asker<'_>,
     ) -> Vec<Row> {
-        let mut all = vec![Row::new(Label::Note, self.notes())];
+        let notes = self.notes().into_iter().map(Said::quote);
+        let mut all = vec![Row::new(Label::Note, notes.collect())];
         let Some(run) = shown else {
             return all;
         };
@@ -202,14 +203,5 @@ impl Assessment<'_> {
                 .map(rows::stale_reads),
         );
         all
-    }
-
-    /// Warnings about the user's code, and what limits the result.
-    fn notes(&self) -> Vec<Said> {
-        let lines = self.explanations().into_iter();
-        lines
-            .filter(|line| line.is_warning() || line.is_note())
-            .map(|line| Said::quote(line.text))
-            .collect()
     }
 }

@@ -9,7 +9,7 @@ use crate::results::words::{Said, paragraph, programs};
 
 impl<'a> Assessment<'a> {
     /// One sentence for each program that no fault of any run has hit.
-    pub(in crate::results::summary) fn spared_programs(&self) -> Vec<Said> {
+    pub(super) fn spared_programs(&self) -> Vec<Said> {
         let mut by_program = IndexMap::<&str, Vec<&Exposure>>::new();
         let late = Vec::from_iter(
             self.late_programs()

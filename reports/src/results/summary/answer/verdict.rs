@@ -125,7 +125,7 @@ impl Assessment<'_> {
         all
     }
 
-    /// `None` for a result from a file.
+    /// `None` for a result without its facts.
     fn unexpected(&self) -> Option<Vec<Said>> {
         let outages: Vec<_> = self
             .shown_runs()
@@ -185,7 +185,7 @@ impl Assessment<'_> {
     }
 }
 
-/// Those of the checker. The released ones also have the known bug, which the answer names above.
+/// Those of the checker. Those of the summary also have the known bug, which the answer names above.
 fn own_words(run: &RunSummary) -> Option<&String> {
     let Subject::Violation(_, words) = &Shown::of(run)?.facts.tales.first()?.subject else {
         return None;

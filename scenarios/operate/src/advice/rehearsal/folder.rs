@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use redrill_reports::diagnostics::RealNames;
 use redrill_reports::rehearsal::Runs;
-use redrill_reports::summary::{Invocation, ON_CLUSTER, explanations};
+use redrill_reports::summary::{Invocation, ON_CLUSTER};
 use redrill_sim::RunError;
 
 use redrill::advice::failures::bench::{Bench, Tested};
@@ -89,7 +89,8 @@ impl Folder<'_> {
 
 fn explanation(trial: &Trial) -> Option<String> {
     let worst = &trial.summary;
-    let sentences = explanations(std::slice::from_ref(worst))
+    let sentences = worst
+        .explanations()
         .into_iter()
         .filter(|it| !worst.assumed.contains(it));
     let sentences = Vec::from_iter(worst.error.clone().into_iter().chain(sentences).take(2));

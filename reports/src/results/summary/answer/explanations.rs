@@ -1,4 +1,4 @@
-//! What happened to the cluster, and why, in a few sentences.
+//! What the details add to an answer: the worst of each kind over all runs, and the stories that it has not told.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -7,19 +7,19 @@ use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::Measure;
 
 use super::{Assessment, RunSummary};
-use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, programs};
+use crate::results::measures::{Aftermath, FailoverHow, Measures, Problem, Story, programs};
 use crate::results::words::{Said, lead, losses, paragraph, rows};
 
 const MAX_EXPLANATIONS: usize = 5;
+
+/// Hours of weather have thousands of outages. The JSON has them all.
+const MOST_STORIES: usize = 20;
 
 /// The most important first. Of several runs, we show the worst line of each topic.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Topic {
     Broken(Invariant),
     Program,
-    HiddenMiss,
-    Spared,
-    RepeatedWrites,
     LostShards,
     NotRecovered,
     LostClients,
@@ -31,32 +31,13 @@ enum Topic {
     Damage,
     Failover,
     SideEffect,
-    /// What limits the result. It is never left out.
-    Note,
 }
 
-/// An explanation.
-#[derive(Clone, Debug)]
-pub struct Line {
+struct Line {
     topic: Topic,
     /// Orders the lines of one topic: a time, or a number of writes.
     weight: u64,
-    pub text: String,
-}
-
-impl Line {
-    /// Whether it says that the user's code has a problem, although the verdict may be PASS.
-    #[must_use]
-    pub const fn is_warning(&self) -> bool {
-        matches!(
-            self.topic,
-            Topic::HiddenMiss | Topic::Spared | Topic::RepeatedWrites
-        )
-    }
-
-    pub(super) const fn is_note(&self) -> bool {
-        matches!(self.topic, Topic::Note)
-    }
+    text: String,
 }
 
 impl Topic {
@@ -69,32 +50,20 @@ impl Topic {
     }
 }
 
-/// The worst first: broken invariants, a cluster that is still down, outages, lost writes, damage
-/// that remains, and side effects. With several runs, the worst seed of each kind. At the end, the
-/// assumptions on which the result depends.
-#[must_use]
-pub fn explanations(runs: &[RunSummary]) -> Vec<String> {
-    let lines = Assessment::new(runs, &[]).explanations();
-    lines.into_iter().map(|line| line.text).collect()
-}
-
-impl Assessment<'_> {
-    /// See [`explanations`].
+impl<'a> Assessment<'a> {
+    /// The worst first: broken invariants, a cluster that is still down, outages, lost writes, damage that remains, and side
+    /// effects. With several runs, the worst seed of each kind. The notes of the answer come last.
     #[must_use]
-    pub fn explanations(&self) -> Vec<Line> {
-        let has_many = self.runs.len() > 1;
-        let with_seed = |run: &RunSummary, mut line: Line| {
-            if has_many {
-                line.text = format!("Seed {}: {}", run.seed, line.text);
-            }
-            line
-        };
+    pub fn explanations(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for run in &self.runs {
-            lines.extend(lines_of(run).into_iter().map(|line| with_seed(run, line)));
+            lines.extend(lines_of(run).into_iter().map(|line| Line {
+                text: self.with_seed(run, &line.text),
+                ..line
+            }));
         }
         lines.sort_by_key(|line| (line.topic, Reverse(line.weight)));
-        lines.dedup_by(|line, worse| has_many && line.topic == worse.topic);
+        lines.dedup_by(|line, worse| self.runs.len() > 1 && line.topic == worse.topic);
         // Shards that suffered the same share one explanation.
         let mut said = BTreeSet::new();
         lines.retain(|line| {
@@ -102,30 +71,26 @@ impl Assessment<'_> {
                 || matches!(line.topic, Topic::LostWrites | Topic::Event);
             has_room && said.insert(line.text.clone())
         });
-        let spared = self.spared_programs().into_iter();
-        lines.extend(spared.map(|said| Topic::Spared.line(0, said.text)));
-        if let Some(run) = self
-            .runs
-            .iter()
-            .min_by_key(|run| Reverse(notes(run).count()))
-        {
-            lines.extend(notes(run).map(|note| with_seed(run, Topic::Note.line(0, note.clone()))));
-        }
-        let servers = super::unknown_servers(self.runs.iter().copied());
-        let assumed = self.runs.iter().flat_map(|run| run.assumed.clone());
-        let limits = servers.iter().map(ToString::to_string).chain(assumed);
-        lines.extend(
-            limits
-                .filter(|text| said.insert(text.clone()))
-                .map(|text| Topic::Note.line(0, text)),
-        );
-        lines
+        let texts = lines.into_iter().map(|line| line.text);
+        texts.chain(self.notes()).collect()
+    }
+
+    /// Of a single run. Several runs have only [`Self::explanations`].
+    #[must_use]
+    pub fn stories(&self) -> Vec<&'a Story> {
+        let single = self.shown_runs().filter(|_| self.runs.len() == 1);
+        let all = single.flat_map(|run| run.measures.stories.iter().zip(&run.facts.tales));
+        let own = all.filter(|(_, tale)| tale.impact().is_none_or(|impact| !impact.is_told));
+        own.map(|(story, _)| story).take(MOST_STORIES).collect()
     }
 }
 
-fn notes(run: &RunSummary) -> impl Iterator<Item = &String> {
-    let programs = run.measures.iter().flat_map(|run| &run.programs);
-    programs.flat_map(|program| &program.notes)
+impl RunSummary {
+    /// See [`Assessment::explanations`].
+    #[must_use]
+    pub fn explanations(&self) -> Vec<String> {
+        Assessment::new([self], &[]).explanations()
+    }
 }
 
 fn lines_of(summary: &RunSummary) -> Vec<Line> {
@@ -145,15 +110,6 @@ fn lines_of(summary: &RunSummary) -> Vec<Line> {
     if let Some((text, _)) = headline.or_else(saved) {
         lines.push(Topic::Program.line(summary.client_errors.len() as u64, text));
     }
-    lines.extend(
-        run.hidden_miss
-            .clone()
-            .map(|text| Topic::HiddenMiss.line(0, text)),
-    );
-    lines.extend(run.programs.iter().filter_map(|program| {
-        let repeated = program.repeated_writes.as_ref()?;
-        Some(Topic::RepeatedWrites.line(repeated.weight(), repeated.explanation.clone()?))
-    }));
     lines.extend(
         run.lost_shards_text()
             .map(|text| Topic::LostShards.line(0, text)),
