@@ -1,4 +1,4 @@
-//! The answer with which every page begins: one sentence, how long writes stopped, what was lost, and what to do.
+//! The answer with which the result of a sweep begins, and the spread of some times.
 
 use redrill_sim::scenario::Measure;
 
@@ -6,14 +6,12 @@ use crate::results::measures::{Measures, Value};
 use crate::statistics::quantile;
 use crate::text::{rough_time, span};
 
-/// The beginning of the page of a sweep, a rehearsal or an incident.
+/// The beginning of the result of a sweep.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Lead {
     pub headline: String,
     /// Whether the headline is about something that must not happen.
     pub is_alarm: bool,
-    pub writes_stopped: String,
-    pub data_lost: String,
     pub to_do: String,
     /// Whether this is a simulation, and of what.
     pub basis: String,

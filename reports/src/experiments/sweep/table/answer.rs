@@ -33,7 +33,6 @@ const NOTHING_WENT_WRONG: &str = "An objective is met only because nothing went 
 #[must_use]
 pub fn answer(sweep: &Sweep) -> Lead {
     let page = Page::new(sweep);
-    let value = sweep.advice.recommended();
     let is_met = if sweep.only_measures() {
         sweep.advice.best() == Some(Judgement::Met)
     } else {
@@ -42,8 +41,6 @@ pub fn answer(sweep: &Sweep) -> Lead {
     let mut lead = Lead {
         headline: page.choice(),
         is_alarm: !is_met && sweep.data.has_goals(),
-        writes_stopped: value.map_or_else(|| "see the table".to_owned(), |it| page.outages(it)),
-        data_lost: value.map_or_else(|| "see the table".to_owned(), |it| page.losses(it)),
         to_do: page.to_do(),
         basis: basis(sweep),
     };
@@ -73,9 +70,10 @@ pub fn answer(sweep: &Sweep) -> Lead {
 /// The headline of the [`answer`], and its sentences.
 pub(crate) fn section(sweep: &Sweep, lead: &Lead) -> Section {
     let mut lines = Vec::new();
-    if sweep.advice.recommended().is_some() {
-        lines.push(format!("Writes stop {}.", lead.writes_stopped));
-        lines.push(format!("Lost: {}.", lead.data_lost));
+    if let Some(value) = sweep.advice.recommended() {
+        let page = Page::new(sweep);
+        lines.push(format!("Writes stop {}.", page.outages(value)));
+        lines.push(format!("Lost: {}.", page.losses(value)));
     }
     lines.push(lead.to_do.clone());
     if sweep.data.has_goals() {
