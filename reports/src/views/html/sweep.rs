@@ -41,7 +41,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
                 main {
                     (headline(sweep, lead.is_alarm))
                     @if !variants[0].1.is_empty() { (figure(&variants, 0)) }
-                    div.lead { (Document::new([answer_section(sweep, &lead)]).html()) }
+                    div.lead { (Document::new([answer_section(sweep, &lead, true)]).html()) }
                     p.facts { (parameters(sweep)) }
                     div.command { code { (command) } }
                     (advice.html())
@@ -183,6 +183,15 @@ mod tests {
             "{words}"
         );
         assert!(texts(&document, "p.facts")[0].contains("3 configurations x 40 seeds"));
+    }
+
+    #[test]
+    fn the_page_of_a_sweep_without_objectives_says_what_it_rests_on() {
+        let mut data = trade_off_of(12).data;
+        data.goals.clear();
+        let page = sweep_report(&Sweep::new(data), &[], COMMAND);
+        let lead = texts(&Html::parse_document(&page), ".lead").concat();
+        assert!(lead.contains("This is a simulation"), "{lead}");
     }
 
     #[test]

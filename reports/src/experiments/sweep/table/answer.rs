@@ -67,8 +67,8 @@ pub fn answer(sweep: &Sweep) -> Lead {
     lead
 }
 
-/// The headline of the [`answer`], and its sentences.
-pub(crate) fn section(sweep: &Sweep, lead: &Lead) -> Section {
+/// The headline of the [`answer`], and its sentences. Without `has_basis`, it names only the assumed settings.
+pub(crate) fn section(sweep: &Sweep, lead: &Lead, has_basis: bool) -> Section {
     let mut lines = Vec::new();
     if let Some(value) = sweep.advice.recommended() {
         let page = Page::new(sweep);
@@ -76,7 +76,7 @@ pub(crate) fn section(sweep: &Sweep, lead: &Lead) -> Section {
         lines.push(format!("Lost: {}.", page.losses(value)));
     }
     lines.push(lead.to_do.clone());
-    if sweep.data.has_goals() {
+    if has_basis {
         lines.extend(lead.basis.lines().map(str::to_owned));
     } else {
         lines.extend(sweep.assumed().into_iter().map(str::to_owned));

@@ -74,7 +74,7 @@ fn document(sweep: &Sweep, sections: Vec<(Role, Section)>) -> Document {
         .cloned()
         .chain([parameters(sweep)]);
     let head = [
-        answer::section(sweep, &answer(sweep)),
+        answer::section(sweep, &answer(sweep), sweep.data.has_goals()),
         Section::new(&sweep.data.drill, about.map(Block::paragraph)),
     ];
     let sections = sections.into_iter().map(|(_, section)| section);
