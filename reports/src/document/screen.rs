@@ -12,7 +12,7 @@ const MOST_EVIDENCE: usize = 4;
 const MOST_QUESTIONS: usize = 3;
 const MOST_SHARDS: usize = 3;
 
-/// That of an outage stands in one paragraph with its impact.
+/// An outage has its evidence in its first paragraph, so it shows less.
 const MOST_EVIDENCE_OF_OUTAGE: usize = 3;
 
 /// Later diagnostics are shown without their evidence.
@@ -115,7 +115,8 @@ impl Screen {
     }
 
     fn footer(&self, details: bool) -> Section {
-        let mut lines = Vec::from_iter(self.files.iter().map(|it| (it.kind, it.path.clone())));
+        let mut lines =
+            Vec::from_iter(self.files.iter().map(|file| (file.kind, file.path.clone())));
         lines.extend((!details).then(|| ("more", self.answer.where_to_read_more())));
         let column = lines.iter().map(|(kind, _)| kind.len()).fold(0, usize::max) + 2;
         let each = lines.into_iter();

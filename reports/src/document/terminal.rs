@@ -64,7 +64,10 @@ impl Terminal<'_> {
         let paragraph = |text: &Sentence, width| filled(&self.words(text), width);
         match block {
             Block::Paragraph(text) => paragraph(text, width),
-            Block::List(items) => items.iter().flat_map(|it| paragraph(it, width)).collect(),
+            Block::List(items) => items
+                .iter()
+                .flat_map(|item| paragraph(item, width))
+                .collect(),
             Block::Caution(text) => {
                 let sign = self.paint(Tone::Doubt, "!");
                 behind(&sign, INDENT, width, |width| paragraph(text, width))

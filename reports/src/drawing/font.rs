@@ -16,7 +16,7 @@ pub(super) const ADVANCES_FILE: &str = include_str!("../../fonts/advances.txt");
 
 pub(super) const UNITS_PER_EM: u16 = 2816;
 
-/// In the table, it stands for all characters that the font lacks.
+/// The table has the width of all characters that the font lacks under this key.
 const MISSING: char = '\0';
 
 /// By [`Weight`].

@@ -78,8 +78,12 @@ impl<'a> Assessment<'a> {
     /// Of a single run. Several runs have only [`Self::explanations`].
     #[must_use]
     pub fn stories(&self) -> Vec<&'a Story> {
-        let single = self.shown_runs().filter(|_| self.runs.len() == 1);
-        let all = single.flat_map(|run| run.measures.stories.iter().zip(&run.facts.tales));
+        if self.runs.len() != 1 {
+            return Vec::new();
+        }
+        let all = self
+            .shown_runs()
+            .flat_map(|run| run.measures.stories.iter().zip(&run.facts.tales));
         let own = all.filter(|(_, tale)| tale.impact().is_none_or(|impact| !impact.is_told));
         own.map(|(story, _)| story).take(MOST_STORIES).collect()
     }

@@ -74,8 +74,10 @@ impl Summary {
     /// The answer has told a single one.
     fn stories(&self) -> Section {
         let stories = self.assessment().stories();
-        let several = stories.iter().filter(|_| stories.len() > 1);
-        Section::new("Stories", several.flat_map(|story| story.blocks()))
+        if stories.len() <= 1 {
+            return Section::untitled([]);
+        }
+        Section::new("Stories", stories.iter().flat_map(|story| story.blocks()))
     }
 
     fn measurements(&self) -> Section {
