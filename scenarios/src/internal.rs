@@ -28,7 +28,7 @@ pub use crate::experiments::{
 pub use crate::real_time::clock::{Clock, Rehearsal};
 pub use crate::real_time::gateway;
 pub use crate::real_time::ports::free_ports;
-pub use crate::run::judge::replay;
+pub use crate::run::judge::{replay, with_real_names};
 pub use crate::run::runner::Runner;
 #[cfg(any(feature = "experiments", feature = "hunt"))]
 pub use crate::run::shard::{BadAssignment, BadShard, Shard};

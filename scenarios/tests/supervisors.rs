@@ -106,9 +106,9 @@ impl Story {
         redrill_reports::measures::Measures::of(&self.trace, &findings).coverage_gap_ms / 1e3
     }
 
-    fn missed(&self) -> Option<&str> {
+    fn missed(&self) -> Option<String> {
         self.trace.records.iter().find_map(|it| match &it.event {
-            Event::FaultMissed { why, .. } => Some(why.as_str()),
+            Event::FaultMissed { why, .. } => Some(why.in_drill()),
             _ => None,
         })
     }

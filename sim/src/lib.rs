@@ -15,6 +15,7 @@ pub mod judge;
 pub mod log;
 pub mod machine;
 pub mod scenario;
+pub mod sentence;
 mod worlds;
 
 pub use client::operator;

@@ -6,17 +6,13 @@
 
 pub mod codes;
 mod copies;
-pub mod naming;
-mod real_names;
-mod sentence;
 
 use serde::{Deserialize, Serialize};
 
 use crate::text::counted;
 pub use codes::Code;
 pub use copies::CopyRow;
-pub use real_names::RealNames;
-pub use sentence::{Argument, Draft, Sentence, Tone, sentence};
+pub use redrill_sim::sentence::{Argument, RealNames, Sentence, Tone, naming, sentence};
 
 /// In the order in which people read them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]

@@ -194,7 +194,7 @@ impl Run {
         let targets = FaultTargets {
             nodes: [node].into(),
             clients: [].into(),
-            words,
+            words: words.into(),
             cut: [].into(),
         };
         self.event(at_ms, Event::fault_began(self.step, fault, targets));

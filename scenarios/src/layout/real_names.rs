@@ -1,13 +1,9 @@
 //! The real names of the nodes in a drill that an import has written.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use redrill_reports::diagnostics::RealNames;
 use redrill_reports::diagnostics::naming::{Identity, is_name_of_role};
-use redrill_sim::client::operator::Placeholder;
-use redrill_sim::scenario::{Scenario, StepAction};
-use serde_json::Value;
 
 use super::Layout;
 
@@ -62,56 +58,5 @@ impl Layout {
                 .map(|ip| SocketAddr::new(ip, spec.port)),
             id: spec.id,
         }
-    }
-}
-
-/// The same scenario with other names for its nodes, so that its runs say the real ones. It must have no weather.
-pub fn with_real_names(scenario: &Scenario, names: &RealNames) -> Option<Scenario> {
-    let mut renamed = scenario.clone();
-    for node in &mut renamed.cluster.nodes {
-        node.name = names.of(&node.name).to_owned();
-    }
-    let lines = renamed
-        .servers
-        .iter_mut()
-        .flat_map(|servers| &mut Arc::make_mut(servers).lines);
-    for node in lines.filter_map(|line| line.node.as_mut()) {
-        *node = names.of(node).to_owned();
-    }
-    for step in &mut renamed.steps {
-        let mut action = serde_json::to_value(&step.action).ok()?;
-        rename_in_action(&mut action, names);
-        step.action = serde_json::from_value::<StepAction>(action).ok()?;
-    }
-    Some(renamed)
-}
-
-/// An action names a node by `Selector::Name`, or by a placeholder in a command. In JSON, one walk finds these for all
-/// kinds of actions.
-fn rename_in_action(value: &mut Value, names: &RealNames) {
-    match value {
-        Value::Object(fields) => {
-            for (key, field) in fields {
-                match field.as_str() {
-                    Some(name) if key == "Name" => *field = names.of(name).into(),
-                    Some(_) | None => rename_in_action(field, names),
-                }
-            }
-        }
-        Value::Array(items) => items
-            .iter_mut()
-            .for_each(|item| rename_in_action(item, names)),
-        Value::String(command) => {
-            for prefix in Placeholder::ALL.map(Placeholder::prefix) {
-                let mut pieces: Vec<String> = command.split(prefix).map(str::to_owned).collect();
-                for piece in &mut pieces[1..] {
-                    if let Some((name, rest)) = piece.split_once('}') {
-                        *piece = format!("{}}}{rest}", names.of(name));
-                    }
-                }
-                *command = pieces.join(prefix);
-            }
-        }
-        Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }

@@ -1,8 +1,10 @@
 //! Judges the event log of a run, which has just ended or was saved.
 
+use redrill_reports::diagnostics::RealNames;
 use redrill_reports::expectations::evaluate;
 use redrill_reports::summary::{Invocation, RunSummary, Summary};
 use redrill_sim::checkers::check;
+use redrill_sim::judge::renamed::rename_nodes;
 use redrill_sim::scenario::{Expected, Scenario};
 use redrill_sim::trace::{Event, Phase, Trace};
 use redrill_sim::{Run, RunError, TraceHash};
@@ -85,6 +87,17 @@ pub fn replay(trace: &Trace, command: &str, each: &(dyn Fn(&FinishedRun<'_>) + S
         summary,
         report: None,
     }
+}
+
+/// The result of the same log with the real names of its nodes.
+pub fn with_real_names(run: &FinishedRun<'_>, names: &RealNames) -> Option<RunSummary> {
+    if *names == RealNames::default() {
+        return None;
+    }
+    let (mut trace, hash) = (run.trace?.clone(), run.summary.trace_hash?);
+    rename_nodes(&mut trace, names);
+    let expected = trace.header.expected.as_ref();
+    Some(judge_log(&trace, hash, expected, &|_| (), "", &|_| ()))
 }
 
 /// `expected` is `None` for logs that do not contain it. `explain` can add what other runs show.

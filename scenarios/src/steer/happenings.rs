@@ -66,7 +66,7 @@ impl Happenings {
         if let Some(fault) = record.event.fault() {
             self.note_fault(at_us, fault);
         } else if let Event::FaultMissed { step, why, .. } = &record.event {
-            self.missed.entry(*step).or_insert_with(|| why.clone());
+            self.missed.entry(*step).or_insert_with(|| why.in_drill());
         } else if let Event::ProgramEnded { client, .. } = record.event {
             self.ended.insert(client);
         } else if let Event::ProgramChanged {
@@ -110,7 +110,7 @@ impl Happenings {
                     self.stopping.extend(&targets.nodes);
                 }
                 if !targets.cut.is_empty() {
-                    self.cuts.insert(source, targets.words.clone());
+                    self.cuts.insert(source, targets.words.in_drill());
                 }
                 if let FaultSource::Step(step) = source {
                     self.began_us.entry(step).or_insert(at_us);

@@ -132,9 +132,9 @@ impl Said<'_> {
         }
     }
 
-    fn words_of_fault(&self) -> Option<&str> {
+    fn words_of_fault(&self) -> Option<String> {
         match &self.run.trace.records[self.event.line - 2].event {
-            Event::FaultBegan { targets, .. } => Some(&targets.words),
+            Event::FaultBegan { targets, .. } => Some(targets.words.in_drill()),
             _ => None,
         }
     }

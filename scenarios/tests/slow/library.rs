@@ -6,6 +6,8 @@ use std::path::Path;
 use rayon::prelude::*;
 use redrill::{Drill, hunt};
 use redrill_node::Engine;
+use redrill_reports::diagnostics::RealNames;
+use redrill_reports::diagnostics::naming::Identity;
 use redrill_sim::WorldKind;
 use redrill_sim::checkers::Verdict;
 use redrill_sim::fault::syntax::{Lasts, Syntax};
@@ -25,6 +27,33 @@ fn a_lower_node_timeout_gives_a_faster_failover() {
     };
     let (low, high) = (median("2000"), median("5000"));
     assert!(low < 5000.0 && high > 6000.0, "{low} {high}");
+}
+
+/// The same log is judged again, so text that the director has written must know its nodes.
+#[test]
+fn with_real_names_the_explanations_of_each_drill_have_no_other_name() {
+    redrill::LIBRARY.par_iter().for_each(|entry| {
+        let drill = Drill::from_library(entry.name).unwrap().seed(0);
+        let nodes = &drill.scenario().cluster.nodes;
+        let real = nodes.iter().enumerate().map(|(index, node)| Identity {
+            name: node.name.clone(),
+            pod: Some(format!("pod{index}")),
+            ..Identity::default()
+        });
+        let names = RealNames::new(&real.collect::<Vec<_>>());
+        let judged_again = drill.run_with(|run| {
+            let renamed = redrill::internal::with_real_names(run, &names).unwrap();
+            let [before, after] = [run.summary, &renamed].map(|run| run.explanations());
+            assert_eq!(before.len(), after.len(), "{}", entry.name);
+            let stories = renamed.measures.iter().flat_map(|run| &run.stories);
+            for text in stories.map(ToString::to_string).chain(after) {
+                let mut words = text.split(|letter: char| !letter.is_alphanumeric());
+                let old = words.find(|word| nodes.iter().any(|node| node.name == *word));
+                assert_eq!(old, None, "{}: {text}", entry.name);
+            }
+        });
+        judged_again.unwrap();
+    });
 }
 
 /// With `LONG_TESTS`, each drill runs with all later engines.

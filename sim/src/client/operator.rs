@@ -5,6 +5,7 @@ use redrill_node::formats::resp::split_args;
 use redrill_node::{CommandLine, Config, Reply};
 
 use crate::scenario::passwords;
+use crate::sentence::{Sentence, sentence};
 
 /// What an operator's command can say about a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -65,6 +66,24 @@ pub fn filled_in(
         }
     }
     Ok(text)
+}
+
+/// A command as it was typed. The names in its placeholders are nodes.
+#[must_use]
+pub fn with_nodes(line: &str) -> Sentence {
+    let mut sentence = Sentence::default();
+    for piece in line.split_inclusive('}') {
+        let placeholder = Placeholder::ALL.into_iter().find_map(|placeholder| {
+            let (before, name) = piece.strip_suffix('}')?.split_once(placeholder.prefix())?;
+            Some(sentence!(
+                "{before}{}{}}}",
+                placeholder.prefix(),
+                Sentence::node(name)
+            ))
+        });
+        sentence += placeholder.unwrap_or_else(|| piece.into());
+    }
+    sentence
 }
 
 /// A command was not sent.

@@ -4,6 +4,7 @@ use super::Director;
 use crate::director::world::World;
 use crate::log::trace::{Event, FaultSource, NodeNumber};
 use crate::scenario::NodeChange;
+use crate::sentence::sentence;
 
 impl Director<'_> {
     /// Whether the Service leads to a node.
@@ -51,12 +52,15 @@ impl Director<'_> {
     }
 
     fn report_missing_address(&mut self, now_us: u64, node: NodeNumber, other: NodeNumber) {
-        let [name, other] =
-            [node, other].map(|it| &self.scenario.cluster.nodes[usize::from(it)].name);
-        let why = format!("{other} has given up no address that is free, so {name} got a new one");
+        let [name, other] = [node, other].map(|node| self.name(node));
+        let why = sentence!(
+            "{} has given up no address that is free, so {} got a new one",
+            other,
+            name
+        );
         match self.changed_by.get(&node) {
             Some(&FaultSource::Step(step)) => self.missed(now_us, step, why),
-            _ => self.remark(now_us, why),
+            _ => self.remark(now_us, why.in_drill()),
         }
     }
 }

@@ -38,6 +38,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 
 use crate::scenario::Step;
+use crate::sentence::Sentence;
 use litemap::LiteMap;
 use redrill_node::{NodeId, SlotSet};
 
@@ -795,13 +796,17 @@ impl Director<'_> {
     }
 
     /// Records that a step did not run.
-    fn missed(&self, now_us: u64, step: u16, why: String) {
+    fn name(&self, node: NodeNumber) -> Sentence {
+        Sentence::node(self.node(node))
+    }
+
+    fn missed(&self, now_us: u64, step: u16, why: impl Into<Sentence>) {
         let optional = self.is_optional(step);
         self.record(
             now_us,
             Event::FaultMissed {
                 step,
-                why,
+                why: why.into(),
                 optional,
             },
         );

@@ -11,6 +11,7 @@ use crate::judge::cluster_state::Quorum;
 use crate::log::trace::{ClientNumber, FaultTargets, NodeNumber};
 use crate::machine::rng::{Stream, draw};
 use crate::scenario::{Scenario, Selector};
+use crate::sentence::Sentence;
 
 /// A set of nodes and clients.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -22,7 +23,7 @@ pub struct Selection {
 impl Selection {
     /// Converts the selection to what the event log records about a fault. `words` describes the
     /// fault, and `cut` lists the links that it cuts.
-    pub(crate) fn to_fault_targets(&self, words: String, cut: Vec<(u16, u16)>) -> FaultTargets {
+    pub(crate) fn to_fault_targets(&self, words: Sentence, cut: Vec<(u16, u16)>) -> FaultTargets {
         FaultTargets {
             nodes: self.nodes.iter().copied().collect(),
             clients: self.clients.iter().copied().collect(),

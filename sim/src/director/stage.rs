@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use super::unhealthy::NodeNames;
 use super::{Command, Director, Due, Sender};
 use crate::client::operator::may_have_worked;
+use crate::client::operator::with_nodes;
 use crate::director::fault::{Fault, FaultKind};
 use crate::director::select::{self, Roles, Selection};
 use crate::director::world::{CommandId, World};
@@ -18,6 +19,7 @@ use crate::scenario::Selector;
 use crate::scenario::commands::omitted_for_data;
 use crate::scenario::weather::WeatherKind;
 use crate::scenario::words::{Wording, selector_text};
+use crate::sentence::{Sentence, sentence};
 
 /// Longer lists of names are shortened to this length.
 const LISTED: usize = 8;
@@ -37,7 +39,7 @@ pub(crate) struct Stage<'s, 'a> {
 }
 
 /// How a fault that has begun will end, or why it could not begin.
-pub(crate) type Begun = Result<Ending, String>;
+pub(crate) type Begun = Result<Ending, Sentence>;
 
 type Undo = dyn FnOnce(&mut Stage<'_, '_>);
 type OnReply = dyn FnMut(&mut Stage<'_, '_>, &Reply);
@@ -59,7 +61,7 @@ pub(crate) trait Watcher {
     fn answered(&mut self, _stage: &mut Stage<'_, '_>, _reply: &Reply) {}
 
     /// Why it is not done at the end of the drill.
-    fn waits_for(&self, _stage: &Stage<'_, '_>) -> Option<String> {
+    fn waits_for(&self, _stage: &Stage<'_, '_>) -> Option<Sentence> {
         None
     }
 }
@@ -267,36 +269,36 @@ impl Stage<'_, '_> {
 
 /// Targets. Roles are those of this moment, and it is an error if a selector selects nothing.
 impl Stage<'_, '_> {
-    pub(crate) fn select(&self, selector: &Selector) -> Result<Selection, String> {
+    pub(crate) fn select(&self, selector: &Selector) -> Result<Selection, Sentence> {
         let found = selector.resolve(
             self.director.scenario,
             self.roles(),
             &mut self.choices.clone(),
         );
         match found.is_empty() {
-            true => Err(format!("nothing matches {}", self.describe(selector))),
+            true => Err(sentence!("nothing matches {}", self.describe(selector))),
             false => Ok(found),
         }
     }
 
-    pub(crate) fn select_nodes(&self, selector: &Selector) -> Result<Selection, String> {
+    pub(crate) fn select_nodes(&self, selector: &Selector) -> Result<Selection, Sentence> {
         let mut found = self.select(selector)?;
         found.clients.clear();
         match found.is_empty() {
-            true => Err(format!("no node matches {}", self.describe(selector))),
+            true => Err(sentence!("no node matches {}", self.describe(selector))),
             false => Ok(found),
         }
     }
 
     /// The nodes, and the programs that the selector names.
-    pub(crate) fn select_processes(&self, selector: &Selector) -> Result<Selection, String> {
+    pub(crate) fn select_processes(&self, selector: &Selector) -> Result<Selection, Sentence> {
         let mut found = self.select(selector)?;
         found.clients.retain(|client| {
             let spec = &self.director.scenario.workload.clients[usize::from(*client)];
             spec.is_program && selector.names(&spec.name)
         });
         match found.is_empty() {
-            true => Err(format!("no node matches {}", self.describe(selector))),
+            true => Err(sentence!("no node matches {}", self.describe(selector))),
             false => Ok(found),
         }
     }
@@ -311,7 +313,7 @@ impl Stage<'_, '_> {
         &self,
         fault: &dyn Fault,
         target: &Selector,
-    ) -> Result<BTreeSet<NodeNumber>, String> {
+    ) -> Result<BTreeSet<NodeNumber>, Sentence> {
         self.hit_those(fault, target, |_, _| true)
     }
 
@@ -320,7 +322,7 @@ impl Stage<'_, '_> {
         fault: &dyn Fault,
         target: &Selector,
         is_affected: fn(&Self, NodeNumber) -> bool,
-    ) -> Result<BTreeSet<NodeNumber>, String> {
+    ) -> Result<BTreeSet<NodeNumber>, Sentence> {
         let mut targets = self.select_nodes(target)?;
         targets.nodes.retain(|&node| is_affected(self, node));
         self.record(fault, &targets)?;
@@ -333,7 +335,7 @@ impl Stage<'_, '_> {
         fault: &dyn Fault,
         target: &Selector,
         is_affected: fn(&Self, HostNumber) -> bool,
-    ) -> Result<BTreeSet<HostNumber>, String> {
+    ) -> Result<BTreeSet<HostNumber>, Sentence> {
         let (mut targets, hosts) = (self.select_processes(target)?, self.director.hosts);
         targets.nodes.retain(|&node| is_affected(self, node));
         targets
@@ -359,11 +361,11 @@ impl Stage<'_, '_> {
         self.director.address(node)
     }
 
-    pub(crate) fn name(&self, node: NodeNumber) -> String {
-        self.director.node(node)
+    pub(crate) fn name(&self, node: NodeNumber) -> Sentence {
+        self.director.name(node)
     }
 
-    pub(crate) fn describe(&self, selector: &Selector) -> String {
+    pub(crate) fn describe(&self, selector: &Selector) -> Sentence {
         selector_text(selector, &self.director.scenario.cluster.zones)
     }
 }
@@ -371,7 +373,7 @@ impl Stage<'_, '_> {
 /// The event log.
 impl Stage<'_, '_> {
     /// Records that the fault begins. Call it before the world changes, so that causes precede effects.
-    pub(crate) fn record(&self, fault: &dyn Fault, targets: &Selection) -> Result<(), String> {
+    pub(crate) fn record(&self, fault: &dyn Fault, targets: &Selection) -> Result<(), Sentence> {
         self.record_as(fault.kind(), fault, targets, Vec::new())
     }
 
@@ -380,7 +382,7 @@ impl Stage<'_, '_> {
         &self,
         fault: &dyn Fault,
         target: &Selector,
-    ) -> Result<(), String> {
+    ) -> Result<(), Sentence> {
         self.hit(fault, target)?;
         self.director.record_end_of(self.now_us, self.source);
         Ok(())
@@ -393,9 +395,9 @@ impl Stage<'_, '_> {
         fault: &dyn Fault,
         targets: &Selection,
         cut: Vec<(HostNumber, HostNumber)>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Sentence> {
         if targets.is_empty() && self.is_optional() {
-            return Err("no node or client was affected".to_owned());
+            return Err("no node or client was affected".into());
         }
         let words = fault.words(&Wording {
             zones: &self.director.scenario.cluster.zones,
@@ -408,36 +410,41 @@ impl Stage<'_, '_> {
                 Event::fault_began(step, kind, targets.to_fault_targets(words, cut))
             }
             (FaultSource::Weather(number), Some((weather, title))) => {
-                let targets = targets.to_fault_targets(format!("{title}: {words}"), cut);
+                let targets = targets.to_fault_targets(sentence!("{title}: {}", words), cut);
                 Event::weather_began(number, *weather, kind, self.lasts_us.unwrap_or(0), targets)
             }
-            (FaultSource::Weather(_), None) => return Err("it has begun already".to_owned()),
+            (FaultSource::Weather(_), None) => return Err("it has begun already".into()),
         };
         self.director.record(self.now_us, began);
         Ok(())
     }
 
     /// The names of nodes, with their addresses, and of clients; and how many they are.
-    fn names(&self, hosts: &Selection) -> (String, usize) {
+    fn names(&self, hosts: &Selection) -> (Sentence, usize) {
         let Director { plan, scenario, .. } = &*self.director;
         let nodes = hosts.nodes.iter().map(|&node| {
             let address = plan.nodes[usize::from(node)].shown_address();
-            format!("{} ({address})", self.name(node))
+            sentence!("{} ({address})", self.name(node))
         });
         let clients = hosts.clients.iter();
-        let clients = clients.map(|&it| scenario.workload.clients[usize::from(it)].name.clone());
-        let listed = Vec::from_iter(nodes.chain(clients).take(LISTED)).join(", ");
+        let clients = clients.map(|&it| {
+            scenario.workload.clients[usize::from(it)]
+                .name
+                .as_str()
+                .into()
+        });
+        let listed = Sentence::join(nodes.chain(clients).take(LISTED), ", ");
         let count = hosts.nodes.len() + hosts.clients.len();
         let names = match count {
-            0 => "nobody".to_owned(),
+            0 => "nobody".into(),
             1..=LISTED => listed,
-            _ => format!("{listed} and {} more", count - LISTED),
+            _ => sentence!("{} and {} more", listed, count - LISTED),
         };
         (names, count)
     }
 
     /// Records that a step had no effect, or did only a part of its work. Weather without an effect is skipped silently.
-    pub(crate) fn missed(&self, why: String) {
+    pub(crate) fn missed(&self, why: Sentence) {
         if let FaultSource::Step(step) = self.source {
             self.director.missed(self.now_us, step, why);
         }
@@ -452,7 +459,7 @@ impl Stage<'_, '_> {
         if self.director.scenario.cold_bytes > 0
             && let Some(omitted) = omitted_for_data(command)
         {
-            let name = self.name(node);
+            let name = self.director.node(node);
             let noted = &mut self.director.not_simulated;
             if noted.iter().all(|(_, earlier)| *earlier != omitted) {
                 noted.push((name, omitted));
@@ -479,7 +486,10 @@ impl Stage<'_, '_> {
         self.record_reply(reply);
         if reply.answer.failed {
             let (command, answer) = (&reply.command, &reply.answer.text);
-            self.missed(format!("{command} was answered with {answer}"));
+            self.missed(sentence!(
+                "{} was answered with {answer}",
+                with_nodes(command)
+            ));
         }
     }
 }

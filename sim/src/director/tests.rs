@@ -74,19 +74,19 @@ fn remarks(trace: &Trace) -> Vec<&str> {
 fn words(trace: &Trace, wanted: u16) -> String {
     let found = trace.records.iter().find_map(|record| match &record.event {
         Event::FaultBegan { step, targets, .. } if *step == wanted => {
-            Some(targets.words.to_string())
+            Some(targets.words.in_drill())
         }
         _ => None,
     });
     found.unwrap_or_else(|| "never began".to_owned())
 }
 
-fn missed(trace: &Trace) -> Vec<(u16, &str)> {
+fn missed(trace: &Trace) -> Vec<(u16, String)> {
     let missed = trace
         .records
         .iter()
         .filter_map(|record| match &record.event {
-            Event::FaultMissed { step, why, .. } => Some((*step, why.as_str())),
+            Event::FaultMissed { step, why, .. } => Some((*step, why.in_drill())),
             _ => None,
         });
     missed.collect()
@@ -718,7 +718,7 @@ fn an_operator_moves_slots_with_their_keys_and_nothing_else() {
         assert_eq!(words(&trace, 0), "slots 0-9 move from m1 to m2");
         assert_eq!(remarks(&trace), ["10 slots were moved"], "{world}");
         let missed = trace.records.iter().find_map(|record| match &record.event {
-            Event::FaultMissed { step: 1, why, .. } => Some(why.as_str()),
+            Event::FaultMissed { step: 1, why, .. } => Some(why.in_drill()),
             _ => None,
         });
         let why = missed.unwrap_or_default();
@@ -769,7 +769,7 @@ fn a_step_follows_a_log_line_and_one_that_never_comes_is_missed() {
         });
         assert!((0..=1_000).contains(&(began[0] - scheduled[0])), "{world}");
         let why = "no log line contained \"the sky falls\" often enough";
-        assert_eq!(missed(&trace), [(2, why)], "{world}");
+        assert_eq!(missed(&trace), [(2, why.to_owned())], "{world}");
     }
 }
 
@@ -793,8 +793,8 @@ fn a_step_without_targets_is_missed_and_one_without_effect_is_recorded_as_such()
     ]);
     for (world, trace) in traces(&scenario, 1) {
         let expected = [
-            (0, "nothing matches the replicas of r1"),
-            (3, "it was due after the end of the drill"),
+            (0, "nothing matches the replicas of r1".to_owned()),
+            (3, "it was due after the end of the drill".to_owned()),
         ];
         assert_eq!(missed(&trace), expected, "{world}");
         assert_eq!(words(&trace, 2), "nobody is killed");

@@ -5,4 +5,5 @@ pub mod cluster_state;
 pub mod dead_ends;
 pub mod exam;
 pub mod programs;
+pub mod renamed;
 pub mod succession;

@@ -26,6 +26,7 @@ pub use crate::scenario::hosts::{ClientNumber, NodeNumber};
 use crate::scenario::servers::Builds;
 use crate::scenario::weather::WeatherKind;
 use crate::scenario::{Expectation, Expected};
+use crate::sentence::Sentence;
 
 /// Version of the event log's format. `trace_io/migrate.rs` reads the older ones.
 pub const SCHEMA_VERSION: u32 = 9;
@@ -252,7 +253,7 @@ pub enum Event {
     FaultMissed {
         /// Index of the step, from 0.
         step: u16,
-        why: String,
+        why: Sentence,
         /// Whether the drill allows that, so that the run is still conclusive.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         optional: bool,
@@ -403,7 +404,7 @@ pub struct FaultTargets {
     pub nodes: Box<[NodeNumber]>,
     pub clients: Box<[ClientNumber]>,
     /// The fault as a sentence for reports, such as `m1 (127.0.0.1:7000) is killed`.
-    pub words: String,
+    pub words: Sentence,
     /// The links that are cut, as pairs of sender and receiver. Nodes have their own numbers,
     /// client `c` has the number `nodes.len() + c`.
     pub cut: Box<[(u16, u16)]>,

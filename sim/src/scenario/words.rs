@@ -1,6 +1,7 @@
 //! Words for messages.
 
 use crate::scenario::{Latency, Selector};
+use crate::sentence::{Sentence, sentence};
 
 /// The names as a phrase: `m1, m2 and m3`.
 #[must_use]
@@ -49,41 +50,36 @@ pub fn number_text(value: f64) -> String {
 
 /// Describes a selector. `zones` are the names of the zones of the cluster.
 #[must_use]
-pub fn selector_text(selector: &Selector, zones: &[String]) -> String {
+pub fn selector_text(selector: &Selector, zones: &[String]) -> Sentence {
+    let text = |selector| selector_text(selector, zones);
     match selector {
-        Selector::Name(name) => name.clone(),
+        Selector::Name(name) => Sentence::node(name),
         Selector::Zones(selected) => {
             let selected: Vec<&str> = (selected.iter())
                 .filter_map(|zone| zones.get(*zone))
                 .map(String::as_str)
                 .collect();
             match &selected[..] {
-                [zone] => format!("zone {zone}"),
-                many => format!("zones {}", many.join(" and ")),
+                [zone] => sentence!("zone {zone}"),
+                many => sentence!("zones {}", many.join(" and ")),
             }
         }
-        Selector::Host(name) => format!("host {name}"),
-        Selector::MasterOfSlot(slot) => format!("the master of slot {slot}"),
-        Selector::ReplicaOf(of) => format!("the replicas of {}", selector_text(of, zones)),
-        Selector::MasterOf(of) => format!("the master of {}", selector_text(of, zones)),
-        Selector::Masters => "all masters".to_owned(),
-        Selector::Replicas => "all replicas".to_owned(),
-        Selector::All => "all nodes".to_owned(),
-        Selector::Clients => "the clients".to_owned(),
-        Selector::One(of) if **of == Selector::All => "a node drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Masters => "a master drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Replicas => "a replica drawn per seed".to_owned(),
-        Selector::One(of) if **of == Selector::Clients => "a client drawn per seed".to_owned(),
-        Selector::One(of) => format!("one of {} (drawn per seed)", selector_text(of, zones)),
-        Selector::Union(parts) => {
-            let parts: Vec<String> = parts
-                .iter()
-                .map(|part| selector_text(part, zones))
-                .collect();
-            parts.join(", ")
-        }
-        Selector::Minority => "a minority of the masters (drawn per seed)".to_owned(),
-        Selector::Rest => "the rest".to_owned(),
+        Selector::Host(name) => sentence!("host {name}"),
+        Selector::MasterOfSlot(slot) => sentence!("the master of slot {slot}"),
+        Selector::ReplicaOf(of) => sentence!("the replicas of {}", text(of)),
+        Selector::MasterOf(of) => sentence!("the master of {}", text(of)),
+        Selector::Masters => "all masters".into(),
+        Selector::Replicas => "all replicas".into(),
+        Selector::All => "all nodes".into(),
+        Selector::Clients => "the clients".into(),
+        Selector::One(of) if **of == Selector::All => "a node drawn per seed".into(),
+        Selector::One(of) if **of == Selector::Masters => "a master drawn per seed".into(),
+        Selector::One(of) if **of == Selector::Replicas => "a replica drawn per seed".into(),
+        Selector::One(of) if **of == Selector::Clients => "a client drawn per seed".into(),
+        Selector::One(of) => sentence!("one of {} (drawn per seed)", text(of)),
+        Selector::Union(parts) => Sentence::join(parts.iter().map(text), ", "),
+        Selector::Minority => "a minority of the masters (drawn per seed)".into(),
+        Selector::Rest => "the rest".into(),
     }
 }
 
@@ -119,18 +115,18 @@ pub(crate) fn degradation_text(loss: f64, delay_us: u64) -> String {
 pub(crate) struct Wording<'a> {
     pub(crate) zones: &'a [String],
     /// The names of the hosts that the fault has hit, and their number.
-    pub(crate) targets: Option<(String, usize)>,
+    pub(crate) targets: Option<(Sentence, usize)>,
     pub(crate) lasts_us: Option<u64>,
     pub(crate) is_weather: bool,
 }
 
 impl Wording<'_> {
-    pub(crate) fn of(&self, selector: &Selector) -> String {
+    pub(crate) fn of(&self, selector: &Selector) -> Sentence {
         selector_text(selector, self.zones)
     }
 
     /// The hosts that were hit, or before a run their selector.
-    pub(crate) fn subject(&self, target: &Selector) -> String {
+    pub(crate) fn subject(&self, target: &Selector) -> Sentence {
         match &self.targets {
             Some((names, _)) => names.clone(),
             None => self.of(target),
@@ -155,16 +151,16 @@ impl Wording<'_> {
     }
 
     /// Subject and verb.
-    pub(crate) fn clause(&self, target: &Selector, singular: &str, plural: &str) -> String {
+    pub(crate) fn clause(&self, target: &Selector, singular: &str, plural: &str) -> Sentence {
         let verb = self.verb(target, singular, plural);
-        format!("{} {verb}", self.subject(target))
+        sentence!("{} {verb}", self.subject(target))
     }
 
-    pub(crate) fn links(&self, ends: [&Selector; 2], both_ways: bool) -> String {
+    pub(crate) fn links(&self, ends: [&Selector; 2], both_ways: bool) -> Sentence {
         let [from, to] = ends.map(|end| self.of(end));
         match both_ways {
-            true => format!("links between {from} and {to}"),
-            false => format!("links from {from} to {to}"),
+            true => sentence!("links between {} and {}", from, to),
+            false => sentence!("links from {} to {}", from, to),
         }
     }
 }

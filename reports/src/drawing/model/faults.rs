@@ -160,8 +160,8 @@ fn all(trace: &Trace, run: Span) -> Vec<FaultBand> {
             }) => {
                 open.entry(source).or_default().push(bands.len());
                 let words = match weather {
-                    None | Some(WeatherKind::Probe) => targets.words.to_string(),
-                    Some(_) => format!("{} (weather)", targets.words),
+                    None | Some(WeatherKind::Probe) => targets.words.in_drill(),
+                    Some(_) => format!("{} (weather)", targets.words.in_drill()),
                 };
                 bands.push(FaultBand {
                     source,

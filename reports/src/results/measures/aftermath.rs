@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 
 use litemap::LiteMap;
 use redrill_node::Fact;
-use redrill_sim::dead_ends::{DeadEnd, cannot_start, dead_ends, had_peers, refused_replicas};
+pub use redrill_sim::dead_ends::Problem;
+use redrill_sim::dead_ends::{cannot_start, dead_ends, had_peers, refused_replicas};
 use redrill_sim::state::{ClusterState, NodeState};
 use redrill_sim::trace::{Event, Header, NodeNumber, Record};
 use serde::{Deserialize, Serialize};
 
+use crate::diagnostics::{Sentence, sentence};
 use crate::history::{Announcements, Elections, History, MasterLink};
 use crate::results::advice::Advice;
-use crate::results::words::list;
 use crate::text::counted;
 
 /// The state in which a drill left the cluster.
@@ -31,29 +32,6 @@ pub struct Aftermath {
     /// The commands that helped when the run was repeated with them. `None` if none did, or if none were tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repair: Option<Advice>,
-}
-
-/// A problem that does not go away by itself.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub struct Problem {
-    /// A sentence without its full stop.
-    pub problem: String,
-    /// What an operator must do, as a sentence without its full stop: the title of [`Aftermath::repair`], or something
-    /// that redrill cannot try. Otherwise it is empty.
-    pub remedy: String,
-}
-
-impl Problem {
-    const fn new(problem: String) -> Self {
-        let remedy = String::new();
-        Self { problem, remedy }
-    }
-}
-
-impl From<DeadEnd> for Problem {
-    fn from(DeadEnd { problem, remedy }: DeadEnd) -> Self {
-        Self { problem, remedy }
-    }
 }
 
 /// The real states of the nodes, as the log has them.
@@ -96,10 +74,7 @@ impl<'t> States<'t> {
     pub(super) fn aftermath(&self, history: &History<'_>) -> Option<Aftermath> {
         let header = &history.trace.header;
         let (first, last) = (self.before_heal?, self.last?);
-        let problems = |state| -> Vec<Problem> {
-            let found = dead_ends(state, &header.nodes).into_iter();
-            found.map(Problem::from).collect()
-        };
+        let problems = |state| dead_ends(state, &header.nodes);
         let shards = Shards {
             state: last,
             header,
@@ -109,7 +84,7 @@ impl<'t> States<'t> {
         let is_down = !history.unserved.as_ref()?.is_empty();
         let has_ended = |node: NodeNumber| last.nodes.get(usize::from(node)) == Some(&None);
         let ended = self.fatal.iter().filter(|(node, _)| has_ended(**node));
-        let ended = ended.map(|(node, error)| cannot_start(&shards.name(*node), error).into());
+        let ended = ended.map(|(node, error)| cannot_start(shards.name(*node), error));
         let mut left: Vec<Problem> = ended.chain(problems(last)).collect();
         left.extend(shards.emptied_replicas(&self.erased_us));
         if !is_down {
@@ -145,12 +120,13 @@ impl Shards<'_> {
         let names: Vec<_> = alone.iter().map(|(master, _)| self.name(*master)).collect();
         let mut found = match &names[..] {
             [] => Vec::new(),
-            [name] => vec![Problem::new(format!(
-                "{name} has no replica, so nothing can take over if it fails"
+            [name] => vec![Problem::new(sentence!(
+                "{} has no replica, so nothing can take over if it fails",
+                name
             ))],
-            names => vec![Problem::new(format!(
+            names => vec![Problem::new(sentence!(
                 "{} have no replica, so nothing can take over if one of them fails",
-                list(names)
+                Sentence::list(names)
             ))],
         };
         found.extend(
@@ -194,41 +170,59 @@ impl Shards<'_> {
         let copies = self.log.unfinished_copies(replica);
         let replica_name = self.name(replica);
         let (why, remedy) = if self.log.refused_snapshot(replica) {
-            let why = format!("{replica_name} cannot read its snapshot, which has a newer format");
+            let why = sentence!(
+                "{} cannot read its snapshot, which has a newer format",
+                replica_name
+            );
             (
                 why,
-                format!("Upgrade {replica_name} (redrill has not tried that)"),
+                format!(
+                    "Upgrade {} (redrill has not tried that)",
+                    replica_name.in_drill()
+                ),
             )
         } else if copies > 1 {
-            let why =
-                format!("{replica_name} began to copy its data {copies} times and never finished");
+            let why = sentence!(
+                "{} began to copy its data {copies} times and never finished",
+                replica_name
+            );
             (why, String::new())
         } else if copies == 0 && node.has_wrong_address {
             (self.misdirected(replica, master), String::new())
         } else {
-            let why = format!("{replica_name} has not copied its data yet");
+            let why = sentence!("{} has not copied its data yet", replica_name);
             (why, String::new())
         };
         Some(Problem {
-            problem: format!(
-                "{name} has no replica in sync, so its writes have no second copy: {why}"
+            problem: sentence!(
+                "{} has no replica in sync, so its writes have no second copy: {}",
+                name,
+                why
             ),
             remedy,
         })
     }
 
     /// Why a replica is not in sync with a master that announces a wrong address.
-    fn misdirected(&self, replica: NodeNumber, master: NodeNumber) -> String {
+    fn misdirected(&self, replica: NodeNumber, master: NodeNumber) -> Sentence {
         let was_in_sync = self.announcements.has_ended_sync(replica, master);
         let settings = self.announcements.settings(master);
         let [replica, master] = [replica, master].map(|node| self.name(node));
         let mut why = if was_in_sync {
-            format!("{replica} was in sync until {master} announced a wrong address")
+            sentence!(
+                "{} was in sync until {} announced a wrong address",
+                replica,
+                master
+            )
         } else {
-            format!("{replica} cannot reach the address that {master} announces")
+            sentence!(
+                "{} cannot reach the address that {} announces",
+                replica,
+                master
+            )
         };
         if !settings.is_empty() {
-            why += &format!(" ({})", settings.join(", "));
+            why += format!(" ({})", settings.join(", "));
         }
         why + ". Waiting does not help"
     }
@@ -240,12 +234,12 @@ impl Shards<'_> {
             let emptied = self.state.running().filter(|(replica, node)| {
                 node.replica_of == Some(old_id) && self.log.has_synced_since(*replica, at_us)
             });
-            let names: Vec<String> = emptied.map(|(replica, _)| self.name(replica)).collect();
+            let names: Vec<Sentence> = emptied.map(|(replica, _)| self.name(replica)).collect();
             (!names.is_empty()).then(|| Problem {
-                problem: format!(
+                problem: sentence!(
                     "{} lost its files, and a full sync then deleted the keys on {}",
                     self.name(master),
-                    list(&names)
+                    Sentence::list(&names)
                 ),
                 remedy: "Restore them from a backup (redrill cannot try that)".to_owned(),
             })
@@ -260,12 +254,16 @@ impl Shards<'_> {
             let info = self.header.nodes.get(usize::from(*number));
             node.knows == 1 && has_peers && info.is_some_and(|it| !it.is_spare)
         };
-        let alone: Vec<String> = (self.state.running().filter(is_alone))
+        let alone: Vec<Sentence> = (self.state.running().filter(is_alone))
             .map(|(number, _)| self.name(number))
             .collect();
         let verb = if alone.len() == 1 { "knows" } else { "know" };
-        (!alone.is_empty())
-            .then(|| Problem::new(format!("{} {verb} no other node", alone.join(", "))))
+        (!alone.is_empty()).then(|| {
+            Problem::new(sentence!(
+                "{} {verb} no other node",
+                Sentence::join(&alone, ", ")
+            ))
+        })
     }
 
     /// Replica migration moves a replica to a master without one, and never back.
@@ -288,19 +286,21 @@ impl Shards<'_> {
             if replica.replica_of == Some(master.id) && left + 1 < there {
                 let name = self.name(moved.replica);
                 let (from, to) = (self.name(from), self.name(to));
-                found.push(Problem::new(format!(
-                        "{name} moved from {from} to {to}, for which it saw no working replica, and stays there: {from} has {}, and \
-                         {to} has {there}",
-                        counted(left as u64, "replica")
-                    )));
+                found.push(Problem::new(sentence!(
+                        "{0} moved from {1} to {2}, for which it saw no working replica, and stays there: {1} has {3}, and {2} has {there}",
+                    name,
+                    from,
+                    to,
+                    counted(left as u64, "replica")
+                )));
             }
         }
         found
     }
 
-    fn name(&self, node: NodeNumber) -> String {
+    fn name(&self, node: NodeNumber) -> Sentence {
         let info = self.header.nodes.get(usize::from(node));
-        info.map_or_else(String::new, |info| info.name.clone())
+        info.map_or_else(Sentence::default, |info| Sentence::node(&info.name))
     }
 }
 

@@ -7,17 +7,19 @@ use redrill_sim::scenario::old_keys::{OldKey, old_keys};
 use redrill_sim::state::NodeState;
 use redrill_sim::trace::{Event, NodeNumber, Phase, Trace};
 
+use crate::diagnostics::{Sentence, sentence};
+
 impl super::Measures {
     /// [`Self::lost_shards`] as a sentence.
     #[must_use]
-    pub fn lost_shards_text(&self) -> Option<String> {
-        let (shards, names) = (
-            &self.lost_shards,
-            crate::results::words::list(&self.lost_shards),
-        );
+    pub fn lost_shards_text(&self) -> Option<Sentence> {
+        let shards = &self.lost_shards;
         let noun = if shards.len() == 1 { "shard" } else { "shards" };
         (!shards.is_empty()).then(|| {
-            format!("All keys of {noun} {names} were deleted, also those from before the drill.")
+            sentence!(
+                "All keys of {noun} {} were deleted, also those from before the drill.",
+                Sentence::nodes(shards)
+            )
         })
     }
 }

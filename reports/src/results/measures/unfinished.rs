@@ -33,7 +33,7 @@ pub(super) fn find(records: &[Record], numbers: &StepNumbers) -> Vec<Aside> {
                 span: Span::new(record.at_us, record.at_us),
                 trouble: Trouble::Unfinished {
                     step: numbers.of(*step),
-                    why: why.clone(),
+                    why: why.in_drill(),
                     is_reshard,
                 },
             });

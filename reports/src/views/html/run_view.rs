@@ -70,7 +70,7 @@ impl LiveRun {
             .as_ref()
             .filter(|left| !left.problems.is_empty() || left.is_down);
         let repair = repair.map(
-            |left| html! { @for each in &left.problems { p { (each.problem) "." @if left.repair.is_none() && !each.remedy.is_empty() { " " (each.remedy) "." } } } (advice::repair(left.repair.as_ref())) },
+            |left| html! { @for each in &left.problems { p { (each.problem.in_drill()) "." @if left.repair.is_none() && !each.remedy.is_empty() { " " (each.remedy) "." } } } (advice::repair(left.repair.as_ref())) },
         );
         Self {
             headline: lead::headline_of_runs(&answer, &basis).into_string(),

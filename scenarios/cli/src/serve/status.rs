@@ -117,11 +117,11 @@ impl Status {
     }
 
     /// The index and the words of each step whose fault has not ended.
-    pub(super) fn lasting_steps(&self) -> impl Iterator<Item = (u16, &str)> {
+    pub(super) fn lasting_steps(&self) -> impl Iterator<Item = (u16, String)> {
         self.faults
             .iter()
             .filter_map(|(source, targets)| match source {
-                FaultSource::Step(step) => Some((*step, targets.words.as_str())),
+                FaultSource::Step(step) => Some((*step, targets.words.in_drill())),
                 FaultSource::Weather(_) => None,
             })
     }
@@ -222,7 +222,7 @@ impl Status {
                 };
             }
             trace::Event::FaultMissed { why, .. } => {
-                self.add(time_ms, Kind::FaultMissed, Vec::new(), why.clone())
+                self.add(time_ms, Kind::FaultMissed, Vec::new(), why.in_drill())
             }
             other => other
                 .fault()
@@ -242,7 +242,7 @@ impl Status {
                     self.history.ran(step.into(), time_ms, &nodes);
                 }
                 self.faults.insert(source, targets.clone());
-                self.add(time_ms, Kind::Fault, nodes, targets.words.clone());
+                self.add(time_ms, Kind::Fault, nodes, targets.words.in_drill());
             }
             FaultEvent::Ended(source) => {
                 let targets = self.faults.remove(&source).unwrap_or_default();
@@ -251,7 +251,7 @@ impl Status {
                     time_ms,
                     Kind::FaultEnded,
                     nodes,
-                    format!("ended: {}", targets.words),
+                    format!("ended: {}", targets.words.in_drill()),
                 );
             }
         }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use crate::support::root;
 
-const SIM: &str = "scenario log machine client judge director worlds";
+const SIM: &str = "sentence scenario log machine client judge director worlds";
 
 const REPORTS: &str =
     "text diagnostics document statistics history results drawing experiments views";

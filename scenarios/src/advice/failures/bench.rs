@@ -1,6 +1,6 @@
 //! Runs failures, and sums up their seeds.
 
-use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_sim::scenario::Scenario;
@@ -28,8 +28,6 @@ pub struct Tested {
     pub scenario: Scenario,
     pub trials: Vec<Trial>,
     pub effect: Effect,
-    /// For the words of its runs.
-    pub names: RealNames,
 }
 
 impl Bench<'_> {
@@ -112,7 +110,6 @@ impl Bench<'_> {
         Ok(all
             .map(|(((failure, drill), scenario), trials)| Tested {
                 effect: effect(&trials),
-                names: layout.real_names.clone(),
                 failure,
                 drill,
                 scenario,
@@ -190,9 +187,9 @@ impl Tested {
     }
 
     /// From the first run that has such words.
-    fn quote(&self, words: fn(&Seen) -> Option<String>) -> Option<Sentence> {
+    fn quote(&self, words: fn(&Seen) -> Option<Sentence>) -> Option<Sentence> {
         let mut trials = self.trials.iter();
-        trials.find_map(|trial| trial.quote(&self.names, |trial| words(trial.seen.as_ref()?)))
+        trials.find_map(|trial| words(trial.seen.as_ref()?))
     }
 
     /// A sentence for a failure whose steps could not all be carried out.

@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
+use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::measures::Exposure;
 use redrill_reports::rehearsal::Loss;
 use redrill_reports::text::rough_time;
@@ -102,7 +102,7 @@ impl Application {
     pub fn result(&self, trials: &[Trial]) -> Result<Applied, Sentence> {
         let seen = trials
             .iter()
-            .map(|trial| worked(trial, &self.layout.real_names))
+            .map(|trial| worked(trial))
             .collect::<Result<Vec<_>, _>>()?;
         let each = seen
             .iter()
@@ -190,15 +190,14 @@ fn with_patches(mut layout: Layout, change: &Change) -> Result<Layout, String> {
     Ok(layout)
 }
 
-fn worked<'t>(trial: &'t Trial, names: &RealNames) -> Result<&'t Seen, Sentence> {
+fn worked(trial: &Trial) -> Result<&Seen, Sentence> {
     let seen = trial.seen.as_ref().ok_or("its run did not finish")?;
-    let broken = trial
-        .broken(names)
-        .map(|words| sentence!("an invariant broke: {}", words));
+    let broken = trial.summary.violations.first();
+    let broken = broken.map(|rule| sentence!("invariant {} broke", rule.code.label()));
     let is_down = !unwritable(&seen.at_end, &seen.nodes).is_empty();
     let down = is_down.then(|| "some slots took no writes after it".into());
     broken
-        .or_else(|| trial.obstacle(names))
+        .or_else(|| seen.obstacle.clone())
         .or(down)
         .or_else(|| chained_replica(seen))
         .map_or(Ok(seen), Err)

@@ -2,11 +2,10 @@
 
 pub mod apply;
 pub mod pod_keys;
-mod quotes;
 pub mod unknown_cases;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, OnceLock};
+use std::sync::OnceLock;
 
 use litemap::LiteMap;
 use redrill_reports::diagnostics::{Sentence, sentence};
@@ -16,6 +15,7 @@ use redrill_reports::summary::RunSummary;
 use redrill_sim::checkers::{Findings, LossCause, LostWrite};
 use redrill_sim::judge::cluster_state::Member;
 use redrill_sim::log::supervised::{Happening, Supervised};
+use redrill_sim::operator::with_nodes;
 use redrill_sim::scenario::{Scenario, Trigger};
 use redrill_sim::state::ClusterState;
 use redrill_sim::trace::{Event, NodeInfo, Phase, Trace};
@@ -23,7 +23,6 @@ use redrill_sim::{RunError, WorldKind};
 use toml::Value;
 
 use crate::advice::change::durations::seconds;
-use crate::advice::trial::quotes::Repetition;
 use crate::drill::written::{NewDrill, NewStep};
 use crate::layout::Layout;
 use crate::run::finished::FinishedRun;
@@ -43,7 +42,6 @@ pub struct Trial {
     pub summary: RunSummary,
     /// `None` if the cluster did not form, or the run was stopped.
     pub seen: Option<Seen>,
-    repetition: Arc<Repetition>,
 }
 
 #[derive(Clone, Debug)]
@@ -60,7 +58,7 @@ pub struct Seen {
     pub is_open: bool,
     pub loss: Loss,
     /// The first step that was refused, or waited in vain. In a run with a repair, only its steps count.
-    pub obstacle: Option<String>,
+    pub obstacle: Option<Sentence>,
     /// From the first step that waited to the last thing that an operator did.
     pub took_ms: f64,
     pub(crate) exposure: Exposure,
@@ -72,9 +70,9 @@ pub struct Seen {
     pub has_stop_by_probe: bool,
     /// The first time that a probe stopped a node, as a sentence without its full stop. It may be after the faults were
     /// undone: a cluster counts as settled while a replica still copies.
-    pub stop_by_probe: Option<String>,
+    pub stop_by_probe: Option<Sentence>,
     /// What Kubernetes was still at when the drill ended.
-    pub unfinished: Option<String>,
+    pub unfinished: Option<Sentence>,
 }
 
 impl Trial {
@@ -109,7 +107,6 @@ impl Trial {
         Ok(Self {
             summary,
             seen: seen.into_inner().flatten(),
-            repetition: Arc::new(Repetition::of(scenario)),
         })
     }
 
@@ -126,6 +123,11 @@ impl Trial {
 
     pub fn aftermath(&self) -> Option<&Aftermath> {
         self.summary.measures.as_ref()?.aftermath.as_ref()
+    }
+
+    /// Why the cluster is down while the faults last.
+    pub fn dead_end(&self) -> Option<Sentence> {
+        Some(self.aftermath()?.at_end.first()?.problem.clone())
     }
 
     /// What the run has destroyed, if that is more than the writes around a failure.
@@ -210,16 +212,17 @@ fn supervised(trace: &Trace) -> impl Iterator<Item = (&str, &Supervised)> {
     })
 }
 
-fn stop_by_probe(trace: &Trace) -> Option<String> {
+fn stop_by_probe(trace: &Trace) -> Option<Sentence> {
     trace.records.iter().find_map(|record| {
         let event = record.event.supervised()?;
         let name = &trace.header.nodes[usize::from(event.node)].name;
-        (event.what == Happening::ProbeFailed).then(|| format!("{name} {}", event.words))
+        (event.what == Happening::ProbeFailed)
+            .then(|| sentence!("{} {}", Sentence::node(name), event.words))
     })
 }
 
 /// A probe that stops a node again and again, or else a step about pods that still waited.
-fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<String> {
+fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<Sentence> {
     let mut stops = LiteMap::<&str, Vec<&str>>::new();
     for (name, it) in supervised(trace) {
         if it.what == Happening::ProbeFailed {
@@ -227,7 +230,8 @@ fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<String> {
         }
     }
     let endless = stops.into_iter().find(|it| it.1.len() > 2);
-    let endless = endless.map(|(name, stops)| format!("again and again, {name} {}", stops[1]));
+    let endless = endless
+        .map(|(name, stops)| sentence!("again and again, {} {}", Sentence::node(name), stops[1]));
     let waited = trace.records.iter().find_map(|record| {
         let Event::FaultMissed { step, why, .. } = &record.event else {
             return None;
@@ -238,7 +242,7 @@ fn unfinished(scenario: &Scenario, trace: &Trace) -> Option<String> {
     endless.or(waited)
 }
 
-fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<String> {
+fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<Sentence> {
     let repair = scenario
         .steps
         .iter()
@@ -266,13 +270,11 @@ fn obstacle(scenario: &Scenario, trace: &Trace) -> Option<String> {
             return None;
         };
         has_begun.then(|| {
-            format!(
-                "{} answered {command} with {reply}",
-                trace.header.nodes[usize::from(*node)].name
-            )
+            let node = Sentence::node(&trace.header.nodes[usize::from(*node)].name);
+            sentence!("{} answered {} with {reply}", node, with_nodes(command))
         })
     });
-    found.or_else(|| (!has_begun).then(|| "the repair never began".to_owned()))
+    found.or_else(|| (!has_begun).then(|| "the repair never began".into()))
 }
 
 /// Each client of [`loaded`] writes to one shard at a fixed rate, so its lost writes are a time.
@@ -372,4 +374,35 @@ pub fn loaded(layout: &Layout, most_us: u64, more: &[(&str, Value)]) -> NewDrill
 /// It comes last, so that the steps that people read about begin with number 1.
 pub fn preload() -> NewStep {
     NewStep::new("preload", "masters").set("before", true)
+}
+
+#[cfg(test)]
+mod tests {
+    use redrill_reports::diagnostics::RealNames;
+    use redrill_reports::diagnostics::naming::Identity;
+
+    use super::*;
+
+    #[test]
+    fn what_the_director_has_written_into_the_log_gets_real_names() {
+        let drill = "duration = '3s'\n[[step]]\nat = '1s'\n\
+            poll = 'CLUSTER REPLICAS {id:m1}'\non = 'r1'\nuntil = 'm1 is no node here'";
+        let read = crate::drill::parse("quoted", "quoted", drill, &[]).unwrap();
+        let called = |name: &str, pod: &str| Identity {
+            name: name.to_owned(),
+            pod: Some(pod.to_owned()),
+            ..Identity::default()
+        };
+        let names = RealNames::new(&[called("m1", "[::1]:7000"), called("r1", "db")]);
+        let seen = Trial::run(&read.scenario, 0).unwrap().seen.unwrap();
+        let obstacle = seen.obstacle.unwrap();
+        assert_eq!(
+            obstacle.in_drill(),
+            "CLUSTER REPLICAS {id:m1} on r1 never had m1 is no node here"
+        );
+        assert_eq!(
+            obstacle.shown(&names),
+            "CLUSTER REPLICAS {id:[::1]:7000} on db never had m1 is no node here"
+        );
+    }
 }

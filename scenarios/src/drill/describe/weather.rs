@@ -87,15 +87,15 @@ fn spell_text(spell: &Spell, scenario: &Scenario, frequency: Frequency<'_>) -> S
         SpellLinks::Between(one, other) => {
             format!(
                 "between {} and {}",
-                selector_text(one, zones),
-                selector_text(other, zones)
+                selector_text(one, zones).in_drill(),
+                selector_text(other, zones).in_drill()
             )
         }
         SpellLinks::OneWay(from, to) => {
             format!(
                 "from {} to {}",
-                selector_text(from, zones),
-                selector_text(to, zones)
+                selector_text(from, zones).in_drill(),
+                selector_text(to, zones).in_drill()
             )
         }
     };
@@ -189,16 +189,18 @@ fn each(target: &Selector, scenario: &Scenario) -> String {
         Selector::Replicas => "each replica".to_owned(),
         Selector::Clients => "each client".to_owned(),
         Selector::Zones(_) | Selector::Host(_) => {
-            format!("each node of {}", selector_text(target, zones))
+            format!("each node of {}", selector_text(target, zones).in_drill())
         }
         Selector::MasterOfSlot(_) | Selector::MasterOf(_) | Selector::ReplicaOf(_) => {
-            selector_text(target, zones)
+            selector_text(target, zones).in_drill()
         }
         Selector::Union(parts) => {
             let parts: Vec<String> = parts.iter().map(|part| each(part, scenario)).collect();
             parts.join(" and ")
         }
-        Selector::One(_) | Selector::Minority | Selector::Rest => selector_text(target, zones),
+        Selector::One(_) | Selector::Minority | Selector::Rest => {
+            selector_text(target, zones).in_drill()
+        }
     }
 }
 

@@ -12,6 +12,7 @@ use redrill_reports::sweep::NODE_TIMEOUT;
 use redrill_reports::tuning::Experiment;
 use redrill_sim::RunError;
 use redrill_sim::judge::cluster_state::Ending;
+use redrill_sim::judge::renamed::rename_nodes;
 use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::plan::Plan;
 use redrill_sim::scenario::{Measure, Scenario};
@@ -24,7 +25,6 @@ use crate::advice::change::durations::seconds;
 use crate::advice::trial::client_name;
 use crate::drill::written::{NewDrill, NewStep};
 use crate::experiments::breaking_point::{BreakingPoint, first_reaction};
-use crate::layout::real_names::with_real_names;
 use crate::layout::{Layout, Place};
 use crate::run::finished::FinishedRun;
 use crate::run::judge::judge;
@@ -238,33 +238,29 @@ impl Drills {
         Ok(scenario)
     }
 
-    /// With `names`, its words have these.
+    /// Its words have the real names of the nodes.
     pub(super) fn trial(
         &self,
         experiment: Experiment,
         timeout_ms: &str,
         seed: u64,
-        names: Option<&RealNames>,
     ) -> Result<Trial, RunError> {
         let unknown = |why: String| Trial::new(seed, DrillOutcome::Inconclusive, Some(why));
         let times = timeout_ms
             .parse()
             .map(Times::of)
             .map_err(|_| format!("{timeout_ms} is no node-timeout"));
-        let planned = times.and_then(|times| {
-            let scenario = self.scenario(experiment, times)?;
-            let renamed = names.and_then(|names| with_real_names(&scenario, names));
-            Ok((renamed.unwrap_or(scenario), times))
-        });
+        let planned = times.and_then(|times| Ok((self.scenario(experiment, times)?, times)));
         let (scenario, times) = match planned {
             Ok(planned) => planned,
             Err(why) => return Ok(unknown(why)),
         };
         let begins_us = Plan::new(&scenario, seed)?.steps[0].due_us.unwrap_or(0);
+        let names = &self.layout.real_names;
         let trial = match experiment {
             Experiment::Pause => tolerated_pause(scenario, seed, begins_us, times, self.by_probe()),
-            Experiment::Death => write_gap(&scenario, seed),
-            Experiment::Cut => losing_time(&scenario, seed, begins_us),
+            Experiment::Death => write_gap(&scenario, seed, names),
+            Experiment::Cut => losing_time(&scenario, seed, begins_us, names),
         };
         match trial {
             Err(error @ RunError::NotFormed { .. }) => Ok(unknown(error.to_string())),
@@ -299,8 +295,8 @@ fn tolerated_pause(
     Ok(trial)
 }
 
-fn write_gap(scenario: &Scenario, seed: u64) -> Result<Trial, RunError> {
-    let summary = run_until(Awaited::AllClientsWrite, scenario, seed, &|_| ())?;
+fn write_gap(scenario: &Scenario, seed: u64, names: &RealNames) -> Result<Trial, RunError> {
+    let summary = run_until(Awaited::AllClientsWrite, scenario, seed, names, &|_| ())?;
     let gaps = summary
         .measures
         .iter()
@@ -327,9 +323,14 @@ fn write_gap(scenario: &Scenario, seed: u64) -> Result<Trial, RunError> {
 
 /// From the cut to the last acknowledgement of a write that is lost. When the cut ends, the old master can take a write or two
 /// again, before it hears of its successor. That does not count, because the length of the cut is our choice.
-fn losing_time(scenario: &Scenario, seed: u64, begins_us: u64) -> Result<Trial, RunError> {
+fn losing_time(
+    scenario: &Scenario,
+    seed: u64,
+    begins_us: u64,
+    names: &RealNames,
+) -> Result<Trial, RunError> {
     let lost_us = OnceLock::new();
-    let summary = run_until(Awaited::NoClientWrites, scenario, seed, &|run| {
+    let summary = run_until(Awaited::NoClientWrites, scenario, seed, names, &|run| {
         lost_us.get_or_init(|| {
             let began_us = |phase| {
                 let mut records = run.trace?.records.iter();
@@ -383,12 +384,16 @@ fn run_until(
     awaited: Awaited,
     scenario: &Scenario,
     seed: u64,
+    names: &RealNames,
     look: &(dyn Fn(&FinishedRun<'_>) + Sync),
 ) -> Result<RunSummary, RunError> {
     let mut early_end = EarlyEnd::new(awaited, scenario);
     let setup = Setup::fastest(scenario);
-    let run = run_steered(scenario, seed, &setup, &mut |controls| {
+    let mut run = run_steered(scenario, seed, &setup, &mut |controls| {
         early_end.steer(controls)
     });
+    if let Ok(run) = &mut run {
+        rename_nodes(&mut run.trace, names);
+    }
     judge(scenario, seed, &|_| (), run, "", look)
 }

@@ -81,7 +81,7 @@ pub(crate) fn tolerated_pause_ms(
     let seeds: Vec<u64> = (0..SEEDS).collect();
     let trials = runner
         .finished("", &seeds, |&seed| {
-            drills.trial(Experiment::Pause, &timeout_ms, seed, None)
+            drills.trial(Experiment::Pause, &timeout_ms, seed)
         })
         .map_err(|error| error.to_string())?;
     let spread = Spread::of(Experiment::Pause, &trials);
@@ -153,7 +153,7 @@ impl Tuner {
         trials::digest(&self.drills.identity())
     }
 
-    /// For its sentences. JSON keeps the names of the drill.
+    /// For its sentences. The lists of nodes in JSON keep the names of the drill.
     #[must_use]
     pub fn with_real_names(&self, tuning: &Tuning) -> Tuning {
         let names = &self.drills.layout.real_names;
@@ -165,21 +165,6 @@ impl Tuner {
             .chain(&mut data.on_one_host)
         {
             *master = names.of(master).to_owned();
-        }
-        // People read only why the first run of each outcome has ended so. We repeat that run with the real names.
-        let mut outcomes = BTreeSet::new();
-        for (experiment, line) in Experiment::ALL.into_iter().zip(&mut data.trials.lines) {
-            for Point { value, runs, .. } in &mut line.points {
-                for run in runs.iter_mut().filter(|run| outcomes.insert(run.outcome)) {
-                    if run.why.as_ref().is_some_and(|why| names.may_change(why))
-                        && let Ok(repeated) =
-                            self.drills.trial(experiment, value, run.seed, Some(names))
-                        && repeated.outcome == run.outcome
-                    {
-                        run.why = repeated.why;
-                    }
-                }
-            }
         }
         shown
     }
@@ -197,7 +182,7 @@ impl Tuner {
     pub fn run(&self, watch: Watch<'_>) -> Result<Option<Tuning>, SweepError> {
         let run = |key: &Key| {
             self.drills
-                .trial(Experiment::ALL[key.line], &key.value, key.seed, None)
+                .trial(Experiment::ALL[key.line], &key.value, key.seed)
         };
         let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
         let Some(lines) = trials::unless_stopped(self.lines(&mut bench))? else {

@@ -48,16 +48,16 @@ impl Fault for Block {
         Links::select([&self.from, &self.to], false, stage)?.cut(self, self.port, stage)
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let from = wording.of(&self.from);
         let to = if self.to == Selector::All {
-            "any node".to_owned()
+            "any node".into()
         } else {
             wording.of(&self.to)
         };
         match self.port {
-            None => format!("nothing passes from {from} to {to}"),
-            Some(_) => format!("{from} cannot connect to {to}{}", only(self.port)),
+            None => sentence!("nothing passes from {} to {}", from, to),
+            Some(_) => sentence!("{} cannot connect to {}{}", from, to, only(self.port)),
         }
     }
 

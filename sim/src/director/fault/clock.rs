@@ -54,8 +54,12 @@ impl Fault for Clock {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let subject = wording.subject(&self.target);
-        format!("the wall clock of {subject} jumps by {:+} ms", self.jump_ms)
+        sentence!(
+            "the wall clock of {} jumps by {:+} ms",
+            subject,
+            self.jump_ms
+        )
     }
 }

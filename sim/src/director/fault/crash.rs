@@ -102,7 +102,7 @@ impl Fault for Crash {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let end = match self.how {
             CrashKind::Kill => wording.clause(&self.target, "is killed", "are killed"),
             CrashKind::PowerOff => wording.clause(&self.target, "loses power", "lose power"),
@@ -111,9 +111,9 @@ impl Fault for Crash {
         let returns = wording.verb(&self.target, "returns", "return");
         let itself = wording.verb(&self.target, "itself", "themselves");
         match self.change.in_words().as_str() {
-            _ if self.change.is_gone => format!("{end}, and never {returns} by {itself}"),
+            _ if self.change.is_gone => sentence!("{}, and never {returns} by {itself}", end),
             "" => end,
-            changes => format!("{end}, and {returns}{changes}"),
+            changes => sentence!("{}, and {returns}{changes}", end),
         }
     }
 

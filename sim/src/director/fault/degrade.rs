@@ -90,10 +90,10 @@ impl Fault for Degrade {
         links.degrade(self, by, self.port, stage)
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let links = wording.links([&self.from, &self.to], self.both_ways);
         let harm = degradation_text(self.loss, self.delay_us);
-        format!("{links}{}: {harm}", only(self.port))
+        sentence!("{}{}: {harm}", links, only(self.port))
     }
 
     fn effect(&self) -> Effect {

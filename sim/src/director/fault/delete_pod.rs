@@ -65,9 +65,9 @@ impl Fault for DeletePod {
         Ending::watch(Deletion(nodes))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let how = if self.is_forced { " by force" } else { "" };
-        format!("the pod of {} is deleted{how}", wording.of(&self.target))
+        sentence!("the pod of {} is deleted{how}", wording.of(&self.target))
     }
 
     fn effect(&self) -> Effect {
@@ -85,8 +85,8 @@ impl Watcher for Deletion {
         self.0.is_empty()
     }
 
-    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<String> {
-        Some(format!(
+    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<Sentence> {
+        Some(sentence!(
             "the old pod of {} was still there when the drill ended",
             stage.name(*self.0.first()?)
         ))

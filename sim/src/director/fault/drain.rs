@@ -44,7 +44,7 @@ impl Fault for Drain {
         let pods = stage.select_pods(&self.target)?.into_iter();
         let hosts = BTreeSet::from_iter(pods.filter_map(|it| stage.roles().host(it)));
         if hosts.is_empty() {
-            return Err(format!(
+            return Err(sentence!(
                 "the drill names no host for {}",
                 stage.describe(&self.target)
             ));
@@ -57,11 +57,11 @@ impl Fault for Drain {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         if let Selector::Host(name) = &self.target {
-            return format!("host {name} is drained");
+            return sentence!("host {name} is drained");
         }
-        format!(
+        sentence!(
             "the hosts of {} are drained in turn",
             wording.of(&self.target)
         )
@@ -153,7 +153,7 @@ impl Watcher for Draining {
         self.hosts.is_empty()
     }
 
-    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<String> {
+    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<Sentence> {
         // The first host can be empty already, while the others wait for their turn.
         let (node, host) = self.hosts.iter().find_map(|&host| {
             let node = *pods_on(stage, host).first()?;
@@ -162,7 +162,7 @@ impl Watcher for Draining {
         let why = forbidding(stage, node).map_or(String::new(), |it| {
             format!(": the budget {} allows no eviction", it.name)
         });
-        Some(format!(
+        Some(sentence!(
             "{} was still on {host} when the drill ended{why}",
             stage.name(node)
         ))

@@ -66,14 +66,14 @@ impl Fault for EditConfig {
         Ending::replies(|_, _| ())
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let (
             nodes,
             Self {
                 directive, value, ..
             },
         ) = (wording.of(&self.on), self);
-        format!("the redis.conf of {nodes} gets {directive} {value}")
+        sentence!("the redis.conf of {} gets {directive} {value}", nodes)
     }
 
     fn effect(&self) -> Effect {

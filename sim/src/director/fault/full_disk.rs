@@ -30,7 +30,7 @@ impl Fault for FullDisk {
         Ending::undo(move |stage| stage.change_disks(&nodes, |disk| disk.set_full(number, false)))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
-        format!("the disk of {} is full", wording.subject(&self.target))
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
+        sentence!("the disk of {} is full", wording.subject(&self.target))
     }
 }

@@ -30,8 +30,8 @@ impl Fault for HangDisk {
         Ending::undo(|_| ())
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
-        format!("the disk of {} hangs", wording.subject(&self.target))
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
+        sentence!("the disk of {} hangs", wording.subject(&self.target))
     }
 
     fn can_end_early(&self, _: &Deployment) -> bool {

@@ -48,9 +48,9 @@ impl Fault for Isolate {
         Links::around(inside, stage).cut(self, self.port, stage)
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let subject = wording.subject(&Selector::Union(self.targets.clone()));
-        format!("cut off from all others{}: {subject}", only(self.port))
+        sentence!("cut off from all others{}: {}", only(self.port), subject)
     }
 
     fn effect(&self) -> Effect {

@@ -79,7 +79,7 @@ impl Links {
         [from, to]: [&Selector; 2],
         both_ways: bool,
         stage: &Stage<'_, '_>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, Sentence> {
         let from = stage.select(from)?;
         Ok(match *to == Selector::Rest {
             true => Self {
@@ -140,7 +140,7 @@ impl Links {
     ) -> Begun {
         let (pairs, routes) = self.affected(port, stage.node_count());
         if pairs.is_empty() && routes.is_empty() {
-            return Err("there is no link between those it selects".to_owned());
+            return Err("there is no link between those it selects".into());
         }
         // The log lists links without any messages of the cluster bus. If one of the two connections
         // between two nodes is left, they still hear each other.

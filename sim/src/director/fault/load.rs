@@ -43,7 +43,7 @@ impl Fault for Load {
         Ending::undo(|stage| stage.multiply_load(None))
     }
 
-    fn words(&self, _: &Wording<'_>) -> String {
-        format!("load x {}", self.factor)
+    fn words(&self, _: &Wording<'_>) -> Sentence {
+        sentence!("load x {}", self.factor)
     }
 }

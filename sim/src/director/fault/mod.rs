@@ -42,6 +42,7 @@ use crate::scenario::deployment::Deployment;
 use crate::scenario::words::Wording;
 pub use crate::scenario::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
 use crate::scenario::{Selector, faults};
+use crate::sentence::Sentence;
 
 /// What the file of a fault needs.
 mod prelude {
@@ -51,6 +52,7 @@ mod prelude {
     pub(super) use crate::scenario::Selector;
     pub(super) use crate::scenario::deployment::Deployment;
     pub(super) use crate::scenario::words::Wording;
+    pub(super) use crate::sentence::{Sentence, sentence};
 }
 
 /// Connects each case of [`StepAction`] with the type in its file.
@@ -101,7 +103,7 @@ pub(crate) trait Fault {
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun;
 
     /// A sentence for the event log and for `redrill check`. Changing it changes the trace hashes.
-    fn words(&self, wording: &Wording<'_>) -> String;
+    fn words(&self, wording: &Wording<'_>) -> Sentence;
 
     fn effect(&self) -> Effect {
         Effect::Disturbs
@@ -170,9 +172,10 @@ impl StepAction {
     /// A sentence such as `the master of slot 0 is killed`. `zones` are those of the cluster.
     #[must_use]
     pub fn words(&self, zones: &[String]) -> String {
-        self.fault().words(&Wording {
+        let wording = Wording {
             zones,
             ..Wording::default()
-        })
+        };
+        self.fault().words(&wording).in_drill()
     }
 }

@@ -59,7 +59,7 @@ impl Fault for Mtu {
             pairs.retain(|&(from, to)| network.segment_bytes(from, to) > most);
         });
         if pairs.is_empty() {
-            return Err("all segments fit: lower `bytes`, or raise `mss` in [network]".to_owned());
+            return Err("all segments fit: lower `bytes`, or raise `mss` in [network]".into());
         }
         let mut silent = pairs.clone();
         silent.retain(|&(from, to)| most < BUS_HEADER_BYTES && from.max(to) < nodes);
@@ -73,9 +73,9 @@ impl Fault for Mtu {
         Ending::undo(move |stage| stage.world.change_network(&mut |it| it.restore(number)))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let links = wording.links(self.ends.each_ref(), self.both_ways);
-        format!("{links}: packets above {} bytes are lost", self.bytes)
+        sentence!("{}: packets above {} bytes are lost", links, self.bytes)
     }
 
     fn effect(&self) -> Effect {

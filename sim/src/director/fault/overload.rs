@@ -56,9 +56,9 @@ impl Fault for Overload {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let loses = wording.clause(&self.target, "loses", "lose");
         let percent = number_text(self.steal * 100.0);
-        format!("{loses} {percent} % of the processor time")
+        sentence!("{} {percent} % of the processor time", loses)
     }
 }

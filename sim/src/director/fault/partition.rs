@@ -35,17 +35,17 @@ impl Fault for Partition {
         let mut groups = stage.select_groups(&self.groups);
         groups.retain(|group| !group.is_empty());
         if groups.len() < 2 {
-            return Err("fewer than two of its groups have anybody in them".to_owned());
+            return Err("fewer than two of its groups have anybody in them".into());
         }
         Links::among(groups, true).cut(self, self.port, stage)
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let groups = self.groups.iter().cloned().map(Selector::Union);
-        let groups: Vec<String> = groups.map(|group| wording.of(&group)).collect();
-        let words = format!("partition{}: {}", only(self.port), groups.join(" | "));
+        let groups = Sentence::join(groups.map(|group| wording.of(&group)), " | ");
+        let words = sentence!("partition{}: {}", only(self.port), groups);
         match &wording.targets {
-            Some((names, _)) => format!("{words} [{names}]"),
+            Some((names, _)) => sentence!("{} [{}]", words, names),
             None => words,
         }
     }

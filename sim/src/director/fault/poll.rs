@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::prelude::*;
 use super::run::{command, fill_in};
 use crate::client::operator;
+use crate::client::operator::with_nodes;
 use crate::director::Command;
 use crate::director::stage::{Reply, Watcher};
 use crate::log::trace::NodeNumber;
@@ -54,9 +55,12 @@ impl Fault for Poll {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
-        let (nodes, command) = (wording.of(&self.on), shown_command(&self.command));
-        format!("wait until {command} on {nodes} has {}", self.until)
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
+        let (nodes, command) = (
+            wording.of(&self.on),
+            with_nodes(&shown_command(&self.command)),
+        );
+        sentence!("wait until {} on {} has {}", command, nodes, self.until)
     }
 }
 
@@ -80,7 +84,7 @@ impl Watcher for Polling {
             stage.remark(format!(
                 "{} on {} has {}",
                 reply.command,
-                stage.name(reply.node),
+                stage.name(reply.node).in_drill(),
                 self.until
             ));
             stage.tick_after(0);
@@ -89,8 +93,16 @@ impl Watcher for Polling {
         }
     }
 
-    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<String> {
-        let (node, command) = (stage.name(*self.left.first()?), &self.command.text);
-        Some(format!("{command} on {node} never had {}", self.until))
+    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<Sentence> {
+        let (node, command) = (
+            stage.name(*self.left.first()?),
+            with_nodes(&self.command.text),
+        );
+        Some(sentence!(
+            "{} on {} never had {}",
+            command,
+            node,
+            self.until
+        ))
     }
 }

@@ -58,7 +58,7 @@ impl Fault for Preload {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         wording.clause(&self.target, "gets", "get") + " data from before the run"
     }
 }

@@ -93,7 +93,7 @@ impl Fault for Restart {
         Ending::undo_each(running, |stage, node| stage.restart(node))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         wording.clause(&self.target, "starts again", "start again") + &self.change.in_words()
     }
 

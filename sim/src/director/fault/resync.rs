@@ -32,7 +32,7 @@ impl Fault for Resync {
         Ending::replies(|stage, reply| stage.expect_success(reply))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         wording.clause(&self.target, "copies", "copy") + " all data again"
     }
 }

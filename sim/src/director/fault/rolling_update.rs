@@ -44,19 +44,17 @@ impl Fault for RollingUpdate {
             .for_each(|set| stage.revise(*set, self.revision.as_deref()));
         sets.retain(|it| !stage.deployment().supervisors[*it].is_on_delete);
         match sets.is_empty() {
-            true => {
-                Err("with `update = \"on-delete\"`, only `delete-pod` replaces a pod".to_owned())
-            }
+            true => Err("with `update = \"on-delete\"`, only `delete-pod` replaces a pod".into()),
             false => Ending::watch(Rollout(sets)),
         }
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let to = self
             .revision
             .as_ref()
             .map_or(String::new(), |it| format!(" to the revision {it}"));
-        format!(
+        sentence!(
             "a rolling update{to} replaces the pods of {}",
             wording.of(&self.target)
         )
@@ -105,10 +103,11 @@ impl Watcher for Rollout {
         self.0.is_empty()
     }
 
-    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<String> {
+    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<Sentence> {
         let node = stage.name(self.0.iter().find_map(|set| unavailable(stage, *set))?);
-        Some(format!(
-            "the rolling update still waited for {node} to be ready when the drill ended"
+        Some(sentence!(
+            "the rolling update still waited for {} to be ready when the drill ended",
+            node
         ))
     }
 }

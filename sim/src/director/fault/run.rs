@@ -5,6 +5,7 @@ use redrill_node::formats::resp::split_args;
 use super::StallKind;
 use super::prelude::*;
 use super::stall::Stall;
+use crate::client::operator::with_nodes;
 use crate::client::operator::{self, Placeholder};
 use crate::director::stage::Reply;
 use crate::director::{Command, TIMEOUT_US};
@@ -87,11 +88,11 @@ impl Fault for Run {
         Ending::replies(move |stage, reply| stage.record_reply(&without_passwords(reply, &line)))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
-        format!(
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
+        sentence!(
             "{}: {}",
             wording.subject(&self.on),
-            shown_command(&self.command)
+            with_nodes(&shown_command(&self.command))
         )
     }
 

@@ -48,16 +48,17 @@ impl Fault for ScaleDown {
                 .filter(|it| stage.set_of(*it).is_some()),
         );
         match left.is_empty() {
-            true => Err(format!(
+            true => Err(sentence!(
                 "{} has no more than {} pods",
-                self.set, self.replicas
+                self.set,
+                self.replicas
             )),
             false => Ending::watch(Shrinking(left)),
         }
     }
 
-    fn words(&self, _: &Wording<'_>) -> String {
-        format!("{} is scaled down to {}", self.set, self.replicas)
+    fn words(&self, _: &Wording<'_>) -> Sentence {
+        sentence!("{} is scaled down to {}", self.set, self.replicas)
     }
 
     fn effect(&self) -> Effect {
@@ -92,8 +93,8 @@ impl Watcher for Shrinking {
         self.0.is_empty()
     }
 
-    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<String> {
-        Some(format!(
+    fn waits_for(&self, stage: &Stage<'_, '_>) -> Option<Sentence> {
+        Some(sentence!(
             "the pod of {} was still there when the drill ended",
             stage.name(*self.0.last()?)
         ))

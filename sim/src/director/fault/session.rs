@@ -80,7 +80,7 @@ impl Fault for Session {
         let left: Result<VecDeque<_>, _> = self.lines().map(|it| command(it, stage)).collect();
         let (left, nodes) = (left?, stage.select_nodes(&self.on)?.nodes);
         if let Some(node) = nodes.iter().find(|it| !stage.world.runs(**it)) {
-            return Err(format!("{} does not run", stage.name(*node)));
+            return Err(sentence!("{} does not run", stage.name(*node)));
         }
         stage.record_instant(self, &self.on)?;
         let gaps = left.len().max(2) as u64 - 1;
@@ -91,12 +91,12 @@ impl Fault for Session {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let mut lines = Vec::from_iter(self.lines().take(SHOWN)).join("; ");
         if let more @ 1.. = self.lines().count().saturating_sub(SHOWN) {
             lines = format!("{lines}; and {more} more");
         }
-        format!("{}, in a session: {lines}", wording.subject(&self.on))
+        sentence!("{}, in a session: {lines}", wording.subject(&self.on))
     }
 
     fn effect(&self) -> Effect {
@@ -119,7 +119,10 @@ impl Watcher for Typing {
         self.connections.retain(|&(connection, node)| {
             if !stage.world.tell(connection, node, words.clone()) {
                 let name = stage.name(node);
-                stage.missed(format!("the connection to {name} ended before `{text}`"));
+                stage.missed(sentence!(
+                    "the connection to {} ended before `{text}`",
+                    name
+                ));
                 return false;
             }
             stage.note_omission(node, &text);
@@ -138,8 +141,8 @@ impl Watcher for Typing {
         self.left.is_empty()
     }
 
-    fn waits_for(&self, _: &Stage<'_, '_>) -> Option<String> {
-        Some(format!(
+    fn waits_for(&self, _: &Stage<'_, '_>) -> Option<Sentence> {
+        Some(sentence!(
             "the drill ended before `{}`",
             self.left.front()?.text
         ))

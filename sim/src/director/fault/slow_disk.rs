@@ -47,9 +47,9 @@ impl Fault for SlowDisk {
         Ending::undo(move |stage| stage.change_disks(&nodes, |disk| disk.set_slow(number, None)))
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let (subject, time) = (wording.subject(&self.target), latency_text(self.fsync));
-        format!("the disk of {subject} becomes slow: fsync takes {time}")
+        sentence!("the disk of {} becomes slow: fsync takes {time}", subject)
     }
 
     fn effect(&self) -> Effect {

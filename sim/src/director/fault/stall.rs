@@ -59,13 +59,13 @@ impl Fault for Stall {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let stalls = wording.clause(&self.target, "stalls", "stall");
         match (self.how, wording.lasts_us) {
             _ if wording.is_weather => stalls,
-            (StallKind::Sigstop, _) => format!("{stalls}: SIGSTOP"),
-            (StallKind::DebugSleep, None) => format!("{stalls}: DEBUG SLEEP"),
-            (StallKind::DebugSleep, Some(us)) => format!("{stalls}: {}", debug_sleep(us)),
+            (StallKind::Sigstop, _) => sentence!("{}: SIGSTOP", stalls),
+            (StallKind::DebugSleep, None) => sentence!("{}: DEBUG SLEEP", stalls),
+            (StallKind::DebugSleep, Some(us)) => sentence!("{}: {}", stalls, debug_sleep(us)),
         }
     }
 

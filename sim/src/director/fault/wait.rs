@@ -45,8 +45,8 @@ impl Fault for Wait {
         Ending::watch(Settling::new(stage.now_us))
     }
 
-    fn words(&self, _: &Wording<'_>) -> String {
-        "wait until the cluster has settled".to_owned()
+    fn words(&self, _: &Wording<'_>) -> Sentence {
+        "wait until the cluster has settled".into()
     }
 }
 
@@ -176,7 +176,7 @@ impl Watcher for Settling {
         is_over
     }
 
-    fn waits_for(&self, _: &Stage<'_, '_>) -> Option<String> {
-        Some("the cluster had not settled when the drill ended".to_owned())
+    fn waits_for(&self, _: &Stage<'_, '_>) -> Option<Sentence> {
+        Some("the cluster had not settled when the drill ended".into())
     }
 }

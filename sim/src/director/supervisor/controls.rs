@@ -8,6 +8,7 @@ use crate::log::supervised::Happening;
 use crate::log::trace::NodeNumber;
 use crate::scenario::Selector;
 use crate::scenario::deployment::{Deployment, Kind};
+use crate::sentence::{Sentence, sentence};
 
 impl<'a> Stage<'_, 'a> {
     pub(crate) const fn deployment(&self) -> &'a Deployment {
@@ -23,11 +24,14 @@ impl<'a> Stage<'_, 'a> {
     }
 
     /// The selected nodes that are pods.
-    pub(crate) fn select_pods(&self, selector: &Selector) -> Result<BTreeSet<NodeNumber>, String> {
+    pub(crate) fn select_pods(
+        &self,
+        selector: &Selector,
+    ) -> Result<BTreeSet<NodeNumber>, Sentence> {
         let mut nodes = self.select_nodes(selector)?.nodes;
         nodes.retain(|it| self.set_of(*it).is_some());
         match nodes.is_empty() {
-            true => Err(format!("no pod matches {}", self.describe(selector))),
+            true => Err(sentence!("no pod matches {}", self.describe(selector))),
             false => Ok(nodes),
         }
     }

@@ -2,7 +2,6 @@
 
 use super::{Life, Pod, SECOND_US, time};
 use crate::director::select::Selection;
-use crate::director::unhealthy::NodeNames;
 use crate::director::world::World;
 use crate::director::{Command, Director, Sender};
 use crate::log::fault_kind::FaultKind;
@@ -11,6 +10,7 @@ use crate::log::trace::{Event, FaultSource, NodeNumber};
 use crate::scenario::CrashKind;
 use crate::scenario::deployment::{Address, PreStop, Sigterm};
 use crate::scenario::weather::WeatherKind;
+use crate::sentence::{Sentence, sentence};
 
 /// A kubelet leaves at least this time between the two signals.
 const LEAST_GRACE_US: u64 = 2 * SECOND_US;
@@ -159,10 +159,10 @@ impl<'a> Director<'a> {
                     stop.stage = Stage::Signal;
                     return;
                 };
-                let words = format!(
+                let words = sentence!(
                     "the preStop of {} sends CLUSTER FAILOVER to {}",
-                    self.node(node),
-                    self.node(replica)
+                    self.name(node),
+                    self.name(replica)
                 );
                 self.record_fault(now_us, stop.source, FaultKind::Run, replica, words);
                 self.record_end_of(now_us, stop.source);
@@ -191,7 +191,7 @@ impl<'a> Director<'a> {
         } else {
             "SIGTERM"
         };
-        let words = format!("{} gets {signal} from its supervisor", self.node(node));
+        let words = sentence!("{} gets {signal} from its supervisor", self.name(node));
         self.record_fault(now_us, source, FaultKind::Crash(how), node, words);
         pod.stopped_for = Some(source);
         self.end_process(now_us, node, how, world);
@@ -238,7 +238,7 @@ impl<'a> Director<'a> {
         source: FaultSource,
         kind: FaultKind,
         node: NodeNumber,
-        words: String,
+        words: Sentence,
     ) {
         let hit = Selection {
             nodes: [node].into(),

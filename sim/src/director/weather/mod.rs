@@ -33,6 +33,7 @@ use crate::machine::rng::Purpose;
 use crate::scenario::Selector;
 pub use crate::scenario::weather::*;
 use crate::scenario::words::{Wording, degradation_text};
+use crate::sentence::{Sentence, sentence};
 
 #[derive(Debug, Default)]
 pub(super) struct WeatherState {
@@ -153,8 +154,8 @@ impl Fault for BadLink {
         Ending::undo(|_| ())
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let harm = degradation_text(self.measured.loss, self.measured.latency_us);
-        format!("{}: {harm}", wording.links(self.ends.each_ref(), true))
+        sentence!("{}: {harm}", wording.links(self.ends.each_ref(), true))
     }
 }

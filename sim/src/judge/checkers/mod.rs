@@ -344,7 +344,11 @@ fn check_step(cluster: &ClusterModel<'_>, trace: &Trace, index: usize, findings:
     if let Event::FaultBegan { step, targets, .. } = &record.event
         && targets.is_empty()
     {
-        let words = format!("step {} had no effect: {}", number(*step), targets.words);
+        let words = format!(
+            "step {} had no effect: {}",
+            number(*step),
+            targets.words.in_drill()
+        );
         findings.unknown(None, record.at_us, &[index], words);
     } else if let Event::FaultMissed {
         step,
@@ -356,7 +360,7 @@ fn check_step(cluster: &ClusterModel<'_>, trace: &Trace, index: usize, findings:
             matches!(&earlier.event, Event::FaultBegan { step: begun, .. } if begun == step)
         });
         let verb = if has_begun { "finish" } else { "run" };
-        let words = format!("step {} did not {verb}: {why}", number(*step));
+        let words = format!("step {} did not {verb}: {}", number(*step), why.in_drill());
         findings.unknown(None, record.at_us, &[index], words);
     } else if let Event::Operator {
         node,

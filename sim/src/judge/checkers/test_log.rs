@@ -362,7 +362,7 @@ impl Log {
         let targets = FaultTargets {
             nodes: nodes.iter().map(|node| number(node)).collect(),
             clients: [].into(),
-            words,
+            words: words.into(),
             cut: cut.into(),
         };
         self.event(Event::fault_began(step, fault, targets));

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{NodeId, SlotRange, SlotSet};
 
 pub use self::words::no_takeover;
-pub use self::words::{DeadEnd, cannot_start, shortage, unowned};
+pub use self::words::{Problem, cannot_start, unowned};
 use crate::judge::cluster_state::{Obstacle, State};
 use crate::log::state::{ClusterState, NodeState, Shortage};
 use crate::log::trace::{NodeInfo, NodeNumber};
@@ -64,11 +64,11 @@ struct LostMaster {
 
 /// The dead ends of a cluster, which had these nodes and slots at the start.
 #[must_use]
-pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<DeadEnd> {
+pub fn dead_ends(state: &ClusterState, nodes: &[NodeInfo]) -> Vec<Problem> {
     let causes = causes(state, nodes);
     causes
         .iter()
-        .map(|cause| DeadEnd::of(cause, nodes))
+        .map(|cause| Problem::of(cause, nodes))
         .collect()
 }
 

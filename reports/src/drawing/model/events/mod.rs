@@ -254,7 +254,7 @@ struct Reader<'a> {
     /// The steps of the drill, and the weather that has consequences.
     faults: &'a [FaultBand],
     /// The active weather: its description and the nodes that it pauses.
-    weather: LiteMap<u32, (&'a str, &'a [NodeNumber])>,
+    weather: LiteMap<u32, (String, &'a [NodeNumber])>,
 }
 
 impl<'a> Reader<'a> {
@@ -288,18 +288,20 @@ impl<'a> Reader<'a> {
             } => {
                 let stops = fault.stops_processes() || fault.may_block_event_loop();
                 let nodes = if stops { targets.nodes.as_ref() } else { &[] };
-                self.weather.insert(*weather, (&targets.words, nodes));
-                line(Kind::Fault, &format!("{} (weather)", targets.words))
-                    .with(self.weather_importance(*weather))
+                let words = targets.words.in_drill();
+                let began = line(Kind::Fault, &format!("{words} (weather)"));
+                self.weather.insert(*weather, (words, nodes));
+                began.with(self.weather_importance(*weather))
             }
             Event::WeatherEnded { weather } => {
-                let (words, _) = self.weather.remove(weather).unwrap_or(("weather", &[]));
+                let ended = self.weather.remove(weather);
+                let words = ended.as_ref().map_or("weather", |(words, _)| words);
                 line(Kind::FaultEnded, &format!("ended: {words} (weather)"))
                     .with(self.weather_importance(*weather))
             }
             Event::FaultBegan { targets, .. } => EventLine {
                 note: (targets.is_empty()).then(|| "no node or client was affected".into()),
-                ..line(Kind::Fault, &targets.words)
+                ..line(Kind::Fault, &targets.words.in_drill())
             },
             Event::FaultEnded { step } => {
                 let words = self.words_of_step(*step, record.at_us);
@@ -307,7 +309,7 @@ impl<'a> Reader<'a> {
             }
             Event::FaultMissed { step, why, .. } => line(
                 Kind::FaultMissed,
-                &format!("step {} was not done: {why}", step + 1),
+                &format!("step {} was not done: {}", step + 1, why.in_drill()),
             ),
             Event::Operator {
                 node,

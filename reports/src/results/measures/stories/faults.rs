@@ -131,7 +131,7 @@ impl Log<'_> {
             targets.nodes.contains(node).then_some(command)
         });
         first
-            .filter(|command| targets.words.ends_with(*command))
+            .filter(|command| targets.words.in_drill().ends_with(*command))
             .cloned()
     }
 
@@ -196,11 +196,12 @@ impl Log<'_> {
             .nodes
             .iter()
             .filter_map(|node| self.history.trace.header.nodes.get(usize::from(*node)));
+        let whole = targets.words.in_drill();
         let list = infos
             .clone()
             .next()
-            .and_then(|first| targets.words.rfind(&format!(" [{} (", first.name)));
-        let words = targets.words[..list.unwrap_or(targets.words.len())].to_owned();
+            .and_then(|first| whole.rfind(&format!(" [{} (", first.name)));
+        let words = whole[..list.unwrap_or(whole.len())].to_owned();
         infos.fold(words, |words, info| {
             words.replace(&format!(" ({})", info.address), "")
         })

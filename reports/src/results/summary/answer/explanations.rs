@@ -116,7 +116,7 @@ fn lines_of(summary: &RunSummary) -> Vec<Line> {
     }
     lines.extend(
         run.lost_shards_text()
-            .map(|text| Topic::LostShards.line(0, text)),
+            .map(|text| Topic::LostShards.line(0, text.in_drill())),
     );
     lines.extend(
         outages(run)
@@ -190,6 +190,7 @@ pub(super) fn quiet_failovers(run: &Measures) -> impl Iterator<Item = Said> {
 
 /// A repair has a section of its own.
 pub(super) fn problem(Problem { problem, remedy }: &Problem, aftermath: &Aftermath) -> String {
+    let problem = problem.in_drill();
     if remedy.is_empty() || aftermath.repair.is_some() {
         format!("{problem}.")
     } else {

@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-use redrill_reports::diagnostics::RealNames;
+use redrill::internal::with_real_names;
+use redrill_reports::diagnostics::{RealNames, Sentence};
 use redrill_reports::rehearsal::Runs;
-use redrill_reports::summary::{Invocation, ON_CLUSTER};
+use redrill_reports::summary::{Invocation, ON_CLUSTER, RunSummary};
 use redrill_sim::RunError;
 
 use redrill::advice::failures::bench::{Bench, Tested};
@@ -47,59 +48,70 @@ impl Folder<'_> {
         layout: &Layout,
         (inner, cluster): (&str, &str),
         results: &[Tested],
-    ) -> Vec<Runs> {
+    ) -> Result<Vec<Runs>, String> {
         let stem = |it: &Tested| format!("{inner}{}", it.scenario.name);
         let invocations = Vec::from_iter(
             results
                 .iter()
                 .map(|it| self.add_drill(layout, (&(stem(it) + ".toml"), cluster), &it.drill)),
         );
-        // A quote can cost a run too, so we make the words beside the pages.
         let work: Vec<_> = results.iter().zip(&invocations).collect();
-        let done = bench
+        let pages = bench
             .runner
             .run("writing pages", &work, |&(tested, invocation)| {
-                let (page, seed) = (OnceLock::new(), tested.worst().summary.seed);
-                Trial::watched(&tested.scenario, seed, &invocation.repeat(seed), &|run| {
-                    drop(page.set(run.report()))
-                })?;
-                let runs = runs(tested, invocation, &tested.names);
-                Ok::<_, RunError>((runs, page.into_inner().flatten()))
-            });
-        let done = done
-            .into_iter()
-            .flatten()
-            .chain(std::iter::repeat_with(|| None));
-        let each =
-            results
-                .iter()
-                .zip(&invocations)
-                .zip(done)
-                .map(|((tested, invocation), done)| {
-                    // After an interrupt, the words of the runs keep the names of the drill.
-                    let (runs, page) = done
-                        .unwrap_or_else(|| (runs(tested, invocation, &RealNames::default()), None));
-                    let report = page.is_some().then(|| stem(tested) + ".html");
-                    self.files.extend(report.clone().zip(page));
-                    Runs { report, ..runs }
-                });
-        each.collect()
+                Page::of(tested, invocation, &layout.real_names)
+            })
+            .map_err(|error| error.to_string())?;
+        let each = work.into_iter().zip(pages);
+        let each = each.map(|((tested, invocation), page)| {
+            // After an interrupt, the words of the runs keep the names of the drill.
+            let page = page.unwrap_or_default();
+            let report = page.html.is_some().then(|| stem(tested) + ".html");
+            self.files.extend(report.clone().zip(page.html));
+            let runs = runs(tested, invocation, page.with_real_names.as_ref());
+            Runs { report, ..runs }
+        });
+        Ok(each.collect())
     }
 }
 
-fn explanation(trial: &Trial) -> Option<String> {
-    let worst = &trial.summary;
-    let sentences = worst
-        .explanations()
-        .into_iter()
-        .filter(|it| !worst.assumed.contains(it));
-    let sentences = Vec::from_iter(worst.error.clone().into_iter().chain(sentences).take(2));
-    (!sentences.is_empty()).then(|| format!("Seed {}: {}", worst.seed, sentences.join(" ")))
+/// What only the event log of the worst run gives. A rehearsal makes too many runs to keep their logs.
+#[derive(Default)]
+struct Page {
+    /// `None` if the run was aborted.
+    html: Option<String>,
+    with_real_names: Option<RunSummary>,
 }
 
-/// Without their report.
-fn runs(tested: &Tested, invocation: &Invocation, names: &RealNames) -> Runs {
-    let worst = tested.worst();
+impl Page {
+    fn of(tested: &Tested, invocation: &Invocation, names: &RealNames) -> Result<Self, RunError> {
+        let (page, seed) = (OnceLock::new(), tested.worst().summary.seed);
+        Trial::watched(&tested.scenario, seed, &invocation.repeat(seed), &|run| {
+            page.get_or_init(|| Self {
+                html: run.report(),
+                with_real_names: with_real_names(run, names),
+            });
+        })?;
+        Ok(page.into_inner().unwrap_or_default())
+    }
+}
+
+fn explanation(run: &RunSummary) -> Option<String> {
+    let all = run.explanations().into_iter();
+    let sentences = all.filter(|sentence| !run.assumed.contains(sentence));
+    let sentences = Vec::from_iter(run.error.clone().into_iter().chain(sentences).take(2));
+    (!sentences.is_empty()).then(|| format!("Seed {}: {}", run.seed, sentences.join(" ")))
+}
+
+/// Without their report. `with_real_names` is about the worst of them.
+fn runs(tested: &Tested, invocation: &Invocation, with_real_names: Option<&RunSummary>) -> Runs {
+    let quote = |words: fn(&RunSummary) -> Option<String>| {
+        let in_drill = words(&tested.worst().summary)?;
+        Some(match with_real_names.and_then(words) {
+            Some(real) => Sentence::quote(in_drill, real),
+            None => in_drill.into(),
+        })
+    };
     Runs {
         command: invocation.repeat_all(&Vec::from_iter(
             tested.trials.iter().map(|it| it.summary.seed),
@@ -107,8 +119,8 @@ fn runs(tested: &Tested, invocation: &Invocation, names: &RealNames) -> Runs {
         report: None,
         runs: tested.trials.len(),
         effect: tested.effect,
-        broken: worst.broken(names),
+        broken: quote(|run| Some(run.violations.first()?.words.clone())),
         unfinished: tested.unfinished(),
-        explanation: worst.quote(names, explanation),
+        explanation: quote(explanation),
     }
 }

@@ -178,7 +178,7 @@ fn without_plan(
             .is_none()
             .then(|| (cluster_file.to_owned(), layout.text())),
     );
-    let mut runs = folder.add_results(bench, layout, ("", cluster_file), results);
+    let mut runs = folder.add_results(bench, layout, ("", cluster_file), results)?;
     if as_it_is.is_some_and(AsItIs::is_down) {
         // They would blame each failure for the outage that is there already.
         runs.iter_mut().for_each(|runs| runs.explanation = None);
@@ -385,7 +385,7 @@ fn add_plan(
         ("plan/apply.toml", "cluster.toml"),
         &application.drill,
     );
-    let runs = folder.add_results(bench, &after, ("after/", "cluster.toml"), &results);
+    let runs = folder.add_results(bench, &after, ("after/", "cluster.toml"), &results)?;
     for (row, tested) in rehearsal.failures.iter_mut().zip(&before.1) {
         row.with_plan = tested.among(&results).map(|it| runs[it.0].clone());
         let helping = search

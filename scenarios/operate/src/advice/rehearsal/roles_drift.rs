@@ -106,7 +106,7 @@ impl<'a> Weakened<'a> {
             .ok()?
             .pop()
             .filter(|tested| tested.effect.stop.stays_down())?;
-        let why = tested.trials[0].dead_end(&layout.real_names)?;
+        let why = tested.trials[0].dead_end()?;
         // If pods have moved, their old roles may be no better.
         let change = if hosts(&layout) == hosts(before) {
             placement::back_to(&layout, before)

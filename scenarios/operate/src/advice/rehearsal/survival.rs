@@ -67,7 +67,7 @@ pub fn survival(drill: &Drill, hosts: &[ZoneRule]) -> Result<Survival, String> {
     let trials = run(layout, &failures, seeds, jobs)?;
     let harms = failures.iter().zip(&trials);
     let harms: Vec<_> = harms
-        .map(|(failure, trials)| harm(failure, effect(trials).stop, why_down(layout, trials)))
+        .map(|(failure, trials)| harm(failure, effect(trials).stop, why_down(trials)))
         .collect();
     let title = format!(
         "{TITLE} ({} of each kind of failure)",
@@ -183,7 +183,7 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> Block 
     let mut table =
         Table::new(&["if this fails", "", "slots are back", "because"].map(|it| (it, Side::Left)));
     for (failure, trials) in failures.iter().zip(trials) {
-        let (mark, back, why) = result(layout, trials);
+        let (mark, back, why) = result(trials);
         let [lost, why] =
             [(label(layout, failure), COLUMNS[0]), (why, COLUMNS[1])].map(|(text, width)| {
                 let text = text.shown(&layout.real_names);
@@ -208,10 +208,8 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> Block 
     Block::whole_table(table)
 }
 
-fn why_down(layout: &Layout, trials: &[Trial]) -> Option<Sentence> {
-    trials
-        .iter()
-        .find_map(|trial| trial.dead_end(&layout.real_names))
+fn why_down(trials: &[Trial]) -> Option<Sentence> {
+    trials.iter().find_map(Trial::dead_end)
 }
 
 fn label(layout: &Layout, failure: &Failure) -> Sentence {
@@ -237,10 +235,10 @@ fn label(layout: &Layout, failure: &Failure) -> Sentence {
 }
 
 /// The mark, the time, and the reason.
-fn result(layout: &Layout, trials: &[Trial]) -> (&'static str, String, Sentence) {
+fn result(trials: &[Trial]) -> (&'static str, String, Sentence) {
     let stop = effect(trials).stop;
     if stop.stays_down() {
-        let why = why_down(layout, trials).unwrap_or_else(|| "some shard took no writes".into());
+        let why = why_down(trials).unwrap_or_else(|| "some shard took no writes".into());
         return ("NO", "not by itself".to_owned(), why);
     }
     let stops = Spread::of_ms(

@@ -63,7 +63,7 @@ impl AsItIs {
         if self.has_stranger() {
             return None;
         }
-        self.trial.dead_end(&self.idle.layout.real_names)
+        self.trial.dead_end()
     }
 
     /// That it is down, as a sentence.

@@ -171,18 +171,11 @@ impl Patient<'_> {
             shell.lack_address.extend(seen.moved.iter().cloned());
         }
         let has_problems = self.harm(trial).is_some_and(|it| it.problems > 0);
-        let names = &self.layout.real_names;
-        let left = (0..)
-            .take_while(|_| has_problems)
-            .map_while(|index: usize| {
-                trial.quote(names, |trial| {
-                    Some(trial.aftermath()?.problems.get(index)?.problem.clone())
-                })
-            });
-        let left = left.map(|problem| sentence!("This remains: {}.", problem));
-        let lost = trial.quote(names, |trial| {
-            trial.summary.measures.as_ref()?.lost_shards_text()
-        });
+        let left = trial.aftermath().filter(|_| has_problems).into_iter();
+        let left = left.flat_map(|aftermath| &aftermath.problems);
+        let left = left.map(|left| sentence!("This remains: {}.", left.problem));
+        let measures = trial.summary.measures.as_ref();
+        let lost = measures.and_then(|measures| measures.lost_shards_text());
         let mut change = change.clone();
         change.cautions.extend(lost.into_iter().chain(left));
         shell.advice(&change.with_precautions(), [WORKED.into()])

@@ -42,7 +42,7 @@ pub(super) fn moments(scenario: &Scenario, records: &[Record], began_us: u64) ->
             is_end: false,
             targets: FaultTargets {
                 nodes: nodes.into_iter().collect(),
-                words,
+                words: words.into(),
                 ..FaultTargets::default()
             },
         })

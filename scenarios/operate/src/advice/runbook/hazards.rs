@@ -178,11 +178,10 @@ impl Course<'_> {
             |it| (it.change, it.trial),
         );
         if trial.summary.is_down() {
-            return Some(Err(aftermath
-                .problems
-                .first()
-                .map_or("The cluster is down", |it| &it.problem)
-                .to_owned()));
+            return Some(Err(aftermath.problems.first().map_or_else(
+                || "The cluster is down".to_owned(),
+                |left| left.problem.in_drill(),
+            )));
         }
         let state = &trial.seen.as_ref()?.healed;
         let after = self

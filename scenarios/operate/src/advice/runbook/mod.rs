@@ -306,7 +306,7 @@ fn steps(
         let _ = match (moment.is_end, end) {
             (false, _) => {
                 let (words, expected) = (
-                    markdown(&moment.targets.words),
+                    markdown(&moment.targets.words.in_drill()),
                     expected::after(moment.step, runs),
                 );
                 let warning = warning

@@ -3,11 +3,11 @@
 //! The cluster of a drill is down before any failure. If a shard has no master, its repair must keep the best copy, and a
 //! drill does not show the copies. So there is no plan: repair the cluster with `redrill incident`, and rehearse it again.
 
+use redrill::layout::Layout;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
+use redrill_sim::dead_ends::no_takeover;
 
 use crate::diagnosis::phrases::down;
-use crate::diagnosis::rules::master_down::no_takeover;
-use redrill::layout::Layout;
 
 /// `cause` is what a run of the drill has shown.
 pub(crate) fn diagnostic(layout: &Layout, cause: Option<Sentence>) -> Diagnostic {
@@ -31,7 +31,7 @@ pub(crate) fn in_drill(layout: &Layout) -> Option<Diagnostic> {
     let state = layout.state();
     let cause = state.lost_owners().find_map(|master| {
         let why = no_takeover(&state.takeover(master).ok()?.err()?, |node| {
-            layout.name(node)
+            Sentence::node(layout.name(node))
         });
         Some(sentence!(
             "{} is down, and {}",

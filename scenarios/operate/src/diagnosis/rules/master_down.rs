@@ -6,12 +6,10 @@
 //! An election takes a few seconds after the FAIL mark. If it takes longer, the replica may never have synced, its data may
 //! be too old, or it has `cluster-replica-no-failover yes`. Give `redrill incident` its log or the address of a node.
 
-use std::collections::BTreeSet;
-
 use redrill_node::NodeFlags;
 use redrill_reports::diagnostics::{Sentence, codes, sentence};
 use redrill_reports::text::rough_time;
-use redrill_sim::dead_ends;
+use redrill_sim::dead_ends::no_takeover;
 use redrill_sim::judge::cluster_state::{Link, Obstacle, Process, Quorum, Role, State, Unfit};
 use redrill_sim::succession::Refusal;
 
@@ -51,7 +49,7 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
             Ok(Some(Obstacle::ReplicasLost)) if has_loading_replica(imported, master) => {
                 "a replica of it is still loading".into()
             }
-            Ok(Some(obstacle)) => no_takeover(&obstacle, name),
+            Ok(Some(obstacle)) => no_takeover(&obstacle, |node| Sentence::node(name(node))),
             Ok(None) | Err(_) => "no replica has taken over".into(),
         };
         let fate = if is_loading(&imported.nodes[master], imported.known) {
@@ -71,16 +69,6 @@ pub(crate) fn reasons(imported: &Imported<'_>) -> Vec<Reason> {
         reason.in_drill()
     });
     each.collect()
-}
-
-/// As [`dead_ends::no_takeover`], whose only words with nodes we must write ourselves.
-pub(super) fn no_takeover<'a>(obstacle: &Obstacle, name: impl Fn(usize) -> &'a str) -> Sentence {
-    let Obstacle::ReplicasUnfit(replicas) = obstacle else {
-        return dead_ends::no_takeover(obstacle, |node| name(node).to_owned()).into();
-    };
-    let names: BTreeSet<&str> = replicas.iter().map(|(replica, _)| name(*replica)).collect();
-    let verb = if names.len() == 1 { "does" } else { "do" };
-    sentence!("{} {verb} not take over", Sentence::nodes(names))
 }
 
 /// A lost master that hangs, or whose address another node has, is the subject of another rule.

@@ -8,6 +8,7 @@
 //! which counts the keys first.
 
 use redrill_reports::diagnostics::{Diagnostic, Sentence, codes, sentence};
+use redrill_sim::dead_ends::no_takeover;
 use redrill_sim::judge::cluster_state::{Obstacle, Quorum};
 
 use super::master_down;
@@ -28,7 +29,7 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
             && !is_loading(&imported.nodes[master], imported.known)
     });
     let act = if are_dead { "run" } else { "vote" };
-    let why = master_down::no_takeover(&obstacle, |node| &imported.nodes[node].name);
+    let why = no_takeover(&obstacle, |node| Sentence::node(&imported.nodes[node].name));
     Some(Reason {
         head: head(imported, quorum),
         sentence: sentence!("{} {verb} not {act}, and {}", Sentence::nodes(&lost), why),

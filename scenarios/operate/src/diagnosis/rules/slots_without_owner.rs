@@ -30,7 +30,7 @@ pub(crate) fn reason(imported: &Imported<'_>) -> Option<Reason> {
     let sentence = unowned(&missing.ranges())?.problem;
     Some(Reason::new(
         codes::SLOTS_WITHOUT_OWNER,
-        sentence.into(),
+        sentence,
         unless.into_iter().flatten(),
     ))
 }

@@ -50,7 +50,7 @@ impl Fault for MoveSlots {
     fn begin(&self, stage: &mut Stage<'_, '_>) -> Begun {
         let (from, to) = (endpoint(&self.from, stage)?, endpoint(&self.to, stage)?);
         if from.node == to.node {
-            return Err("the slots are where they were to go".to_owned());
+            return Err("the slots are where they were to go".into());
         }
         let targets = Selection {
             nodes: [from.node, to.node].into(),
@@ -69,10 +69,10 @@ impl Fault for MoveSlots {
         })
     }
 
-    fn words(&self, wording: &Wording<'_>) -> String {
+    fn words(&self, wording: &Wording<'_>) -> Sentence {
         let slots: Vec<String> = self.slots.iter().map(SlotRange::to_string).collect();
         let (from, to) = (wording.of(&self.from), wording.of(&self.to));
-        format!("slots {} move from {from} to {to}", slots.join(" and "))
+        sentence!("slots {} move from {} to {}", slots.join(" and "), from, to)
     }
 
     fn effect(&self) -> Effect {
@@ -82,12 +82,13 @@ impl Fault for MoveSlots {
     }
 }
 
-fn endpoint(selector: &Selector, stage: &Stage<'_, '_>) -> Result<Endpoint, String> {
+fn endpoint(selector: &Selector, stage: &Stage<'_, '_>) -> Result<Endpoint, Sentence> {
     let nodes = Vec::from_iter(stage.select_nodes(selector)?.nodes);
     let [node] = nodes[..] else {
         let what = stage.describe(selector);
-        return Err(format!(
-            "slots move between two nodes, and {what} are several"
+        return Err(sentence!(
+            "slots move between two nodes, and {} are several",
+            what
         ));
     };
     Ok(Endpoint {
@@ -117,8 +118,8 @@ fn send_next(reshard: &Reshard, stage: &mut Stage<'_, '_>) {
     let moved = reshard.moved();
     let slots = if moved == 1 { "slot was" } else { "slots were" };
     match reshard.stopped() {
-        Some(why) if moved == 0 => stage.missed(format!("no slot was moved: {why}")),
-        Some(why) => stage.missed(format!("{moved} {slots} moved, then {why}")),
+        Some(why) if moved == 0 => stage.missed(sentence!("no slot was moved: {}", why)),
+        Some(why) => stage.missed(sentence!("{moved} {slots} moved, then {}", why)),
         None => stage.remark(format!("{moved} {slots} moved")),
     }
 }

@@ -11,6 +11,7 @@ use redrill_node::{NodeId, Slot, SlotRange, Word};
 use crate::director::{Command, TIMEOUT_US};
 use crate::log::recorder::Answer;
 use crate::log::trace::NodeNumber;
+use crate::sentence::{Sentence, sentence};
 
 /// Keys per `MIGRATE` (`--cluster-pipeline`).
 const KEYS_AT_ONCE: usize = 10;
@@ -43,7 +44,7 @@ pub(super) struct Reshard {
     stage: Stage,
     moved: usize,
     /// Why it stopped early; `None` if it did not.
-    stopped: Option<String>,
+    stopped: Option<Sentence>,
 }
 
 /// The next command for the current slot.
@@ -89,8 +90,8 @@ impl Reshard {
     }
 
     /// Why it stopped early; `None` if it did not.
-    pub(super) fn stopped(&self) -> Option<&str> {
-        self.stopped.as_deref()
+    pub(super) fn stopped(&self) -> Option<&Sentence> {
+        self.stopped.as_ref()
     }
 
     /// The next command and the node it goes to; `None` at the end.
@@ -137,7 +138,7 @@ impl Reshard {
     }
 
     /// Handles the reply to the last command. `who` is the name of the node that replied.
-    pub(super) fn answered(&mut self, who: &str, command: &str, answer: &Answer) {
+    pub(super) fn answered(&mut self, who: &Sentence, command: &str, answer: &Answer) {
         let needs_password = ["NOAUTH", "WRONGPASS"]
             .iter()
             .any(|it| answer.text.contains(it));
@@ -149,7 +150,7 @@ impl Reshard {
         let is_excused =
             matches!(self.stage, Stage::AssignOnSource) && answer.text.contains(LOST_ITS_LAST_SLOT);
         if answer.failed && !is_excused {
-            self.stopped = Some(format!("`{command}` on {who}: {}", answer.text));
+            self.stopped = Some(sentence!("`{command}` on {}: {}", who, answer.text));
             return;
         }
         self.stage = match &self.stage {
@@ -212,7 +213,7 @@ mod tests {
         let mut sent = Vec::new();
         while let Some((node, command)) = reshard.next() {
             sent.push(format!("{node}: {}", command.text));
-            reshard.answered("x", &command.text, &says(&command.text));
+            reshard.answered(&Sentence::node("x"), &command.text, &says(&command.text));
             assert!(sent.len() < 100, "{sent:?}");
         }
         (reshard, sent)
@@ -242,7 +243,7 @@ mod tests {
     fn keys_are_migrated_until_none_is_left() {
         let mut reshard = reshard();
         for text in ["OK", "OK", "a\nb"] {
-            reshard.answered("x", "", &answer(text, false));
+            reshard.answered(&Sentence::node("x"), "", &answer(text, false));
         }
         let (node, command) = reshard.next().unwrap();
         assert_eq!(node, 0);
@@ -258,7 +259,7 @@ mod tests {
             "b",
         ];
         assert_eq!(*command.words, words);
-        reshard.answered("x", "", &answer("OK", false));
+        reshard.answered(&Sentence::node("x"), "", &answer("OK", false));
         assert!(reshard.next().unwrap().1.text.contains("GETKEYSINSLOT"));
     }
 
@@ -269,21 +270,27 @@ mod tests {
             false => answer("OK", false),
         });
         assert_eq!((sent.len(), reshard.moved()), (2, 0));
-        assert!(reshard.stopped().unwrap().ends_with("on x: (error) ERR no"));
+        assert!(
+            reshard
+                .stopped()
+                .unwrap()
+                .in_drill()
+                .ends_with("on x: (error) ERR no")
+        );
     }
 
     #[test]
     fn a_source_without_slots_may_refuse_setslot() {
         let mut reshard = reshard();
         for text in ["OK", "OK", "(empty array)", "OK"] {
-            reshard.answered("x", "", &answer(text, false));
+            reshard.answered(&Sentence::node("x"), "", &answer(text, false));
         }
         let refused = "(error) ERR Please use SETSLOT only with masters.";
-        reshard.answered("x", "", &answer(refused, true));
+        reshard.answered(&Sentence::node("x"), "", &answer(refused, true));
         assert_eq!(reshard.stopped(), None);
         assert_eq!(reshard.next().unwrap().0, 2);
         // From any other node this is an error.
-        reshard.answered("x", "", &answer(refused, true));
+        reshard.answered(&Sentence::node("x"), "", &answer(refused, true));
         assert!(reshard.stopped().is_some());
     }
 }

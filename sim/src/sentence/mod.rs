@@ -3,6 +3,9 @@
 //! An import names nodes by their roles, so `r1` is another node after a failover. Drills and JSON need these names, and
 //! people need the real ones. A [`Sentence`] has no `Display`, so that `format!` cannot choose between them by accident.
 
+pub mod naming;
+mod real_names;
+
 use std::borrow::Cow;
 use std::cell::RefCell;
 use std::fmt::{self, Display, Write};
@@ -11,7 +14,7 @@ use std::ops::{Add, AddAssign};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::RealNames;
+pub use self::real_names::RealNames;
 
 /// It can also be a part of a sentence, or several. JSON has it as a string with the names of the drill. Two are equal
 /// if these strings are, so one that was read from JSON equals the one that was written.
@@ -50,7 +53,7 @@ pub enum Tone {
 #[macro_export]
 macro_rules! sentence {
     ($template:literal $(, $argument:expr)* $(,)?) => {{
-        let draft = $crate::diagnostics::Draft::default();
+        let draft = $crate::sentence::Draft::default();
         draft.write(format_args!($template $(, draft.argument(&$argument))*));
         draft.finish()
     }};
@@ -70,7 +73,7 @@ impl Sentence {
     }
 
     /// That of its first words.
-    pub(crate) fn tone(&self) -> Option<Tone> {
+    pub fn tone(&self) -> Option<Tone> {
         self.0.first()?.tone()
     }
 
@@ -90,7 +93,7 @@ impl Sentence {
         ])
     }
 
-    /// For the words of a run, which come as text: with the names of the drill, and with all real names.
+    /// For what checkers and stories have written as text: about the log as it is, and about the log with all real names.
     #[must_use]
     pub fn quote(in_drill: String, real: String) -> Self {
         Self(vec![Part::Quote { in_drill, real }])
@@ -121,7 +124,7 @@ impl Sentence {
     }
 
     /// The same in pieces of one tone each.
-    pub(crate) fn spans(&self, names: &RealNames) -> impl Iterator<Item = (Option<Tone>, String)> {
+    pub fn spans(&self, names: &RealNames) -> impl Iterator<Item = (Option<Tone>, String)> {
         let spans = self.0.chunk_by(|one, next| one.tone() == next.tone());
         spans.map(|parts| {
             let words = parts.iter().map(|part| part.shown(names));

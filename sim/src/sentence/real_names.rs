@@ -41,12 +41,6 @@ impl RealNames {
         !self.by_name_in_drill.is_empty() && !self.hides_some
     }
 
-    /// If not, the words of a run would be the same with real names, so we need not repeat that run.
-    #[must_use]
-    pub fn may_change(&self, text: &str) -> bool {
-        self.by_name_in_drill.keys().any(|name| text.contains(name))
-    }
-
     /// For a result that points to a drill, or to the report of a run.
     #[must_use]
     pub fn legend(&self) -> Option<String> {
