@@ -8,6 +8,7 @@ use redrill_sim::trace::{Event, Trace};
 
 use crate::drawing::model::Model;
 use crate::results::measures::Measures;
+use crate::results::summary::RunSummary;
 use crate::sample::{kill_master, partition_and_stall};
 use crate::views::{html, terminal, timeline};
 
@@ -88,17 +89,17 @@ fn draw(trace: &Trace) {
     };
     assert!(timeline::svg_of(&model, &options).is_ok());
     assert!(!terminal::draw(&model, &terminal::Options::default()).is_empty());
-    let page = html::report(&html::RunReport {
+    let (findings, hash) = (Findings::default(), redrill_sim::TraceHash(0));
+    let expected = trace.header.expected.as_ref();
+    let run = html::RunReport {
+        summary: &RunSummary::judged(expected, trace, hash, &findings, nothing.clone()),
         trace,
-        findings: &Findings::default(),
+        findings: &findings,
         measures: &nothing,
         expectations: &[],
-        steps: &[],
-        outcome: crate::results::summary::DrillOutcome::Pass,
-        explanations: &[],
         command: "redrill run",
-    });
-    assert!(page.ends_with("</html>"));
+    };
+    assert!(html::report(&run, None).ends_with("</html>"));
     assert!(!crate::views::perfetto::json_of(&model).is_empty());
 }
 

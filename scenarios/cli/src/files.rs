@@ -135,7 +135,7 @@ pub(crate) fn write_runs(
     folder: &Path,
 ) -> Result<(), String> {
     create_folder(folder)?;
-    let worst = worst.and_then(|run| run.report_data(&[]));
+    let worst = worst.and_then(|run| run.report_data());
     let report = html::runs_report(&RunsReport {
         summary,
         worst: worst.as_ref(),

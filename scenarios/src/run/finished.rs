@@ -3,7 +3,7 @@
 use redrill_reports::expectations::EvaluatedExpectation;
 use redrill_reports::html::{self, RunReport};
 use redrill_reports::measures::Story;
-use redrill_reports::summary::{Assessment, RunSummary};
+use redrill_reports::summary::RunSummary;
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
@@ -42,25 +42,17 @@ impl FinishedRun<'_> {
 impl FinishedRun<'_> {
     /// With a time of the drill, the page opens at that.
     pub fn report_at(&self, opens_ms: Option<u32>) -> Option<String> {
-        let explanations = self.summary.explanations();
-        let report = self.report_data(&explanations)?;
-        Some(html::report_with(
-            &report,
-            Some(&self.summary.client_errors),
-            opens_ms,
-        ))
+        Some(html::report(&self.report_data()?, opens_ms))
     }
 
     /// What its report contains; `None` if the run was aborted.
-    pub fn report_data<'b>(&'b self, explanations: &'b [String]) -> Option<RunReport<'b>> {
+    pub fn report_data(&self) -> Option<RunReport<'_>> {
         Some(RunReport {
-            outcome: Assessment::new([self.summary], self.expectations).outcome(),
-            explanations,
+            summary: self.summary,
             trace: self.trace?,
             findings: self.findings?,
             measures: self.summary.measures.as_ref()?,
             expectations: self.expectations,
-            steps: &self.summary.steps_expected,
             command: self.command,
         })
     }

@@ -38,12 +38,11 @@ mod stories;
 mod sweep;
 
 use maud::{DOCTYPE, Html, html};
-use redrill_sim::TraceHash;
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
 use crate::drawing::model::Model;
-use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep};
+use crate::results::expectations::EvaluatedExpectation;
 use crate::results::measures::Measures;
 use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
 use crate::views::timeline;
@@ -83,17 +82,19 @@ pub const RUN_STYLES: [&str; 3] = [STYLE, stage::STYLE, include_str!("run.css")]
 pub struct RunReport<'a> {
     pub trace: &'a Trace,
     pub findings: &'a Findings,
+    pub summary: &'a RunSummary,
+    /// Those of `summary`. An aborted run has none, and no report.
     pub measures: &'a Measures,
     /// The results of the drill's expectations, for this run or for all runs together.
     pub expectations: &'a [EvaluatedExpectation],
-    /// The results of the steps' expectations in this run.
-    pub steps: &'a [EvaluatedStep],
-    /// The worst result of the invariants and of all expectations.
-    pub outcome: DrillOutcome,
-    /// What happened and why, see [`Assessment::explanations`].
-    pub explanations: &'a [String],
     /// The command that reproduces the run.
     pub command: &'a str,
+}
+
+impl<'a> RunReport<'a> {
+    fn assessment(&self) -> Assessment<'a> {
+        Assessment::new([self.summary], self.expectations)
+    }
 }
 
 /// The `<head>` of a page. `policy` is its Content-Security-Policy; `styles` is added to the common
@@ -119,34 +120,11 @@ fn page(title: &str, styles: &str, body: &Html) -> String {
     document.into_string()
 }
 
-/// Creates the report of a run as an HTML document.
+/// Creates the report of a run as an HTML document. With `opens_ms`, the page opens at this time of the drill.
 #[must_use]
-pub fn report(run: &RunReport<'_>) -> String {
-    report_with(run, None, None)
-}
-
-/// The event log does not say whether a script has failed. `client_errors` replaces those that it has. With `opens_ms`, the
-/// page opens at this time of the drill.
-#[must_use]
-pub fn report_with(
-    run: &RunReport<'_>,
-    client_errors: Option<&[String]>,
-    opens_ms: Option<u32>,
-) -> String {
+pub fn report(run: &RunReport<'_>, opens_ms: Option<u32>) -> String {
     let model = Model::new(run.trace, run.findings, run.measures);
-    let expected = run.trace.header.expected.as_ref();
-    // The page does not show the hash.
-    let mut summary = RunSummary::judged(
-        expected,
-        run.trace,
-        TraceHash(0),
-        run.findings,
-        run.measures.clone(),
-    );
-    if let Some(errors) = client_errors {
-        summary.client_errors = errors.to_vec();
-    }
-    let assessment = Assessment::new([&summary], run.expectations);
+    let assessment = run.assessment();
     let answer = assessment.answer(Asker::default());
     let mut data = Data::of(&model, run, &answer, None);
     data.opens = opens_ms.map(|ms| model.began_us() + u64::from(ms) * 1000);

@@ -9,7 +9,7 @@ use super::{RunReport, advice, lead, sections};
 use crate::drawing::model::Model;
 #[cfg(feature = "command")]
 use crate::experiments::remedies::Harm;
-use crate::results::summary::{Asker, Assessment, DrillOutcome, RunSummary};
+use crate::results::summary::{Asker, DrillOutcome};
 
 /// The hatch patterns: vertical for a paused process, crossed for a crashed one, diagonal for
 /// isolated nodes.
@@ -54,10 +54,9 @@ pub struct LiveRun {
 impl LiveRun {
     /// `hosts` has the name of the host of each node.
     #[must_use]
-    pub fn of(run: &RunReport<'_>, summary: &RunSummary, hosts: &[Option<String>]) -> Self {
+    pub fn of(run: &RunReport<'_>, hosts: &[Option<String>]) -> Self {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let limits = run.expectations;
-        let assessment = Assessment::new([summary], limits);
+        let assessment = run.assessment();
         let answer = assessment.answer(Asker {
             has_remedies: true,
             ..Asker::default()
@@ -77,7 +76,7 @@ impl LiveRun {
             is_calm: !has_faults
                 && !answer.has_limits
                 && answer.outcome == DrillOutcome::Pass
-                && !Harm::is_any_in(std::slice::from_ref(summary)),
+                && !Harm::is_any_in(std::slice::from_ref(run.summary)),
             answers: lead::answers(&assessment, &answer).into_string(),
             explanations: super::stories::of_run(&assessment, &answer, run).into_string(),
             repair: repair.map(Html::into_string),

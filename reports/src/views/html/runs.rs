@@ -13,7 +13,7 @@ use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_wor
 use crate::document::Document;
 use crate::drawing::model::Model;
 use crate::results::summary::{
-    Answer, Asker, Assessment, DrillOutcome, Failure, Summary, by_result, measure_key,
+    Answer, Asker, DrillOutcome, Failure, Summary, by_result, measure_key,
 };
 use crate::results::words::paragraph;
 use crate::text::{counted, grouped};
@@ -50,7 +50,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
     let answer = summary.answer(Asker::default());
     let worst = report.worst.map(|run| {
         let model = Model::new(run.trace, run.findings, run.measures);
-        let (of_seed, why) = why(summary, &answer, run);
+        let (of_seed, why) = why(&answer, run);
         let data = Data::of(&model, run, &of_seed, None);
         (model, data, why)
     });
@@ -84,12 +84,8 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
 }
 
 /// The answer about the seed in the picture, and the text beside it. The story in `of_all` is about the same seed.
-fn why(summary: &Summary, of_all: &Answer, run: &RunReport<'_>) -> (Answer, Html) {
-    let own = summary
-        .runs
-        .iter()
-        .filter(|own| own.seed == run.trace.header.seed);
-    let assessment = Assessment::new(own, run.expectations);
+fn why(of_all: &Answer, run: &RunReport<'_>) -> (Answer, Html) {
+    let assessment = run.assessment();
     let answer = assessment.answer(Asker::default());
     // The headline is about all seeds.
     let why = html! {

@@ -53,7 +53,7 @@ pub(super) fn verdicts(model: &Model, run: &RunReport<'_>, assessment: &Assessme
             @if model.failovers.is_empty() {
                 (card("failovers", "none", "no replica was promoted"))
             }
-            @if !run.expectations.is_empty() || !run.steps.is_empty() {
+            @if !run.expectations.is_empty() || !run.summary.steps_expected.is_empty() {
                 (expectations_card(run))
             }
             @for (measure, value) in run.measures.headlines() {
@@ -240,7 +240,7 @@ fn expectations_card(run: &RunReport<'_>) -> Html {
     let limits = run.expectations;
     let outcomes = || {
         let whole = limits.iter().map(|expectation| expectation.outcome);
-        whole.chain(run.steps.iter().map(|step| step.outcome))
+        whole.chain(run.summary.steps_expected.iter().map(|step| step.outcome))
     };
     let met = outcomes()
         .filter(|outcome| *outcome == ExpectationOutcome::Met)
@@ -269,7 +269,7 @@ pub(super) const fn outcome_words(
 
 /// The expected and the measured values.
 pub(super) fn expectations(run: &RunReport<'_>) -> Html {
-    if run.expectations.is_empty() && run.steps.is_empty() {
+    if run.expectations.is_empty() && run.summary.steps_expected.is_empty() {
         return html! {};
     }
     let state = |outcome| {
@@ -288,7 +288,7 @@ pub(super) fn expectations(run: &RunReport<'_>) -> Html {
                         (state(expectation.outcome))
                     }
                 }
-                @for step in run.steps {
+                @for step in &run.summary.steps_expected {
                     tr {
                         td { "step " (run.trace.header.step_numbers.of(step.step)) ": " (step.expected.words()) }
                         td.number {

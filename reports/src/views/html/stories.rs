@@ -20,10 +20,7 @@ pub(super) fn key(story: &Story) -> String {
     }
 }
 
-/// The caller's explanations can have more than the assessment, such as the assumptions of a drill.
 pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunReport<'_>) -> Html {
-    let known = assessment.explanations();
-    let further = run.explanations.iter().filter(|text| !known.contains(text));
     let listed: Vec<String> = assessment.stories().into_iter().map(key).collect();
     html! {
         div.explanations {
@@ -35,7 +32,6 @@ pub(super) fn of_run(assessment: &Assessment<'_>, answer: &Answer, run: &RunRepo
                     @for note in &story.notes { p { (with_code(note)) } }
                 }
             }
-            @for text in further { p { (with_code(text)) } }
         }
     }
 }

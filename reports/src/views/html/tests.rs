@@ -25,16 +25,16 @@ fn repeated_by(trace: &Trace, command: &str) -> String {
         text: "failover-time: max < 3s".to_owned(),
         line: 40,
     }];
-    report(&RunReport {
+    let (expected, hash) = (trace.header.expected.as_ref(), redrill_sim::TraceHash(0));
+    let run = RunReport {
+        summary: &RunSummary::judged(expected, trace, hash, &findings, measures.clone()),
         trace,
         findings: &findings,
         measures: &measures,
         expectations: &evaluate(&expectations, &[&measures]),
-        steps: &[],
-        outcome: crate::results::summary::DrillOutcome::Pass,
-        explanations: &[],
         command,
-    })
+    };
+    report(&run, None)
 }
 
 fn texts(document: &Html, selector: &str) -> Vec<String> {
@@ -215,9 +215,7 @@ fn made_of_runs(seeds: &[u64]) -> String {
         findings: &findings,
         measures: &measures,
         expectations: &[],
-        steps: &[],
-        outcome: summary.outcome,
-        explanations: &[],
+        summary: &summary.runs[summary.runs.len() - 1],
         command: COMMAND,
     };
     runs_report(&RunsReport {

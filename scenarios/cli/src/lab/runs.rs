@@ -129,13 +129,12 @@ impl Task {
 
 /// Its JSON is `RunPicture` in `page/types.d.ts`.
 fn picture_of(run: &FinishedRun<'_>, task: &Task) -> Option<Shown> {
-    let explanations = run.summary.explanations();
     let scenario = task.drill.scenario();
     let hosts = (0..scenario.cluster.nodes.len())
         .map(|node| Some(scenario.deployment.host(node)?.name.clone()));
     let hosts: Vec<Option<String>> = hosts.collect();
-    let report = run.report_data(&explanations)?;
-    let live = LiveRun::of(&report, run.summary, &hosts);
+    let report = run.report_data()?;
+    let live = LiveRun::of(&report, &hosts);
     let texts = json!({
         "headline": live.headline,
         "isCalm": live.is_calm,
