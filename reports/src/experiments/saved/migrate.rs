@@ -72,9 +72,6 @@ pub(super) fn run(run: &mut Value) -> Result<(), Error> {
         let why = "redrill 0.6 and older missed a lost write if its key was written again";
         add_lower_bound(run, "lost-acked-writes", why);
     }
-    if !run.contains_key("stale_reads") {
-        add_lower_bound(run, "stale-reads", "an older redrill did not measure it");
-    }
     if let Some(Value::Array(more)) = run.remove("more_not_checked")
         && let Value::Array(all) = run.entry("not_checked").or_insert(Value::Array(Vec::new()))
     {

@@ -124,7 +124,7 @@ impl Definition {
                 .headline(Headline::IfAboveZero)
                 .not_compared(),
             Measure::BusBandwidth => new(&[BusTraffic], Run(|it| it.bus_bytes_per_node_s)),
-            // An unknown count has its reason in `lower_bounds`, and so becomes a lower bound of 0.
+            // An unknown count is incomplete, and so becomes a lower bound of 0.
             Measure::StaleReads => new(
                 &[Operations],
                 Run(|run| Some(run.stale_reads.unwrap_or(0) as f64)),

@@ -87,7 +87,9 @@ impl Value {
 impl Measures {
     /// Why a measure could not be taken completely. Its true value may be higher, and a 0 means "unknown".
     pub fn why_incomplete(&self, measure: Measure) -> Option<&str> {
-        self.lower_bounds.get(&measure).map(String::as_str)
+        let is_missing = measure == Measure::StaleReads && self.stale_reads.is_none();
+        let reason = self.lower_bounds.get(&measure).map(String::as_str);
+        reason.or(is_missing.then_some("an older redrill did not measure it"))
     }
 
     /// The measures of a run that was aborted: all are unknown.

@@ -81,11 +81,14 @@ impl<'a> Assessment<'a> {
         if self.runs.len() != 1 {
             return Vec::new();
         }
-        let all = self
-            .shown_runs()
-            .flat_map(|run| run.measures.stories.iter().zip(&run.facts.tales));
-        let own = all.filter(|(_, tale)| tale.impact().is_none_or(|impact| !impact.is_told));
-        own.map(|(story, _)| story).take(MOST_STORIES).collect()
+        let all = self.runs.iter().flat_map(|run| &run.measures);
+        let own = all.flat_map(|run| {
+            // Results of older releases have stories, and no facts.
+            let impact = |index: usize| run.facts()?.tales.get(index)?.impact();
+            let stories = run.stories.iter().enumerate();
+            stories.filter(move |(index, _)| impact(*index).is_none_or(|impact| !impact.is_told))
+        });
+        own.map(|(_, story)| story).take(MOST_STORIES).collect()
     }
 }
 
