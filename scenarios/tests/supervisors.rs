@@ -483,7 +483,11 @@ fn repair(step: &str) -> String {
         .aftermath
         .as_ref();
     let advice = aftermath.unwrap().repair.as_ref().expect(&text);
-    format!("{}\n{}", advice.title, advice.commands.join("\n"))
+    format!(
+        "{}\n{}",
+        advice.title.in_drill(),
+        advice.commands.join("\n")
+    )
 }
 
 #[test]

@@ -99,7 +99,8 @@ impl Screen {
     pub fn rest(&self, View { details, color }: View) -> String {
         let answer = &self.answer;
         let mut sections = self.sections.clone();
-        sections.extend(answer.questions_and_notes(details).sections);
+        sections.push(answer.questions(details));
+        sections.extend(answer.notes(details));
         if details {
             let basis = answer.outage().map(|_| Block::paragraph(&answer.basis));
             sections.push(Section::untitled(basis));
@@ -136,11 +137,10 @@ impl Answer {
         self.document(self.proved().map(|found| found.section(true, true)))
     }
 
-    pub(crate) fn questions_and_notes(&self, details: bool) -> Document {
+    pub(crate) fn notes(&self, details: bool) -> impl Iterator<Item = Section> {
         let notes = self.with_severity(Severity::Note);
-        let notes = notes.filter(|note| details || !note.cautions.is_empty());
-        let notes = notes.map(|note| note.section(details, details));
-        self.document([self.questions(details)].into_iter().chain(notes))
+        let notes = notes.filter(move |note| details || !note.cautions.is_empty());
+        notes.map(move |note| note.section(details, details))
     }
 
     fn proved(&self) -> impl Iterator<Item = &Diagnostic> {
@@ -201,7 +201,7 @@ impl Answer {
         }
     }
 
-    fn questions(&self, details: bool) -> Section {
+    pub(crate) fn questions(&self, details: bool) -> Section {
         let questions: Vec<_> = self.with_severity(Severity::Question).collect();
         let inquiry = self.best_inquiry();
         let first = select(&questions, MOST_QUESTIONS, details).0.len();
@@ -259,9 +259,11 @@ impl Diagnostic {
     /// The `shared` step is shown below all questions.
     fn as_question(&self, shared: Option<&NextStep>, details: bool) -> Block {
         let mut sentences = vec![sentence!("{}.", self.title)];
-        sentences.extend(self.consequence.iter().chain(&self.cautions).cloned());
+        let in_line = self.cautions.iter().filter(|_| !details);
+        sentences.extend(self.consequence.iter().chain(in_line).cloned());
         let mut blocks = vec![Block::Paragraph(Sentence::join(sentences, " "))];
         if details {
+            blocks.extend(self.cautions.iter().cloned().map(Block::Caution));
             let more = [&self.evidence[..], &self.details, &[self.tag().into()]].concat();
             blocks.push(folded("More about this", &more));
             let own = self.next_steps.iter().filter(|step| Some(*step) != shared);

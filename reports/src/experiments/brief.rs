@@ -33,16 +33,29 @@ impl Brief {
             DrillOutcome::InvariantBroken => Tone::Bad,
         };
         let headline = Block::Paragraph(Sentence::toned(tone, &self.headline));
-        let mut document = self.below_headline(details);
+        let mut document = self.below_headline();
         document.sections.insert(0, Section::untitled([headline]));
+        if details {
+            document.sections.extend(self.details().sections);
+        }
         document.text(color)
     }
 
-    pub(crate) fn below_headline(&self, details: bool) -> Document {
-        let details = self.details.iter().filter(|_| details);
-        let blocks = self.blocks.iter().chain(details).cloned();
-        Document::new(blocks.map(|block| Section::untitled([block])))
+    pub(crate) fn below_headline(&self) -> Document {
+        sections(&self.blocks)
     }
+
+    pub(crate) fn details(&self) -> Document {
+        sections(&self.details)
+    }
+}
+
+fn sections(blocks: &[Block]) -> Document {
+    Document::new(
+        blocks
+            .iter()
+            .map(|block| Section::untitled([block.clone()])),
+    )
 }
 
 /// Indented, and each begins a line.

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::diagnostics::{NextStep, RealNames, Sentence};
+use crate::diagnostics::{NextStep, Sentence, sentence};
 use crate::document::{Block, Section};
 use crate::results::summary::command_line;
 
@@ -15,104 +15,25 @@ const HOW_TO_RUN: &str = "With a password, set REDISCLI_AUTH. Paste all lines at
 /// A change that has been tried in the simulation.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Advice {
     /// What to do, as a sentence without its full stop.
-    pub title: String,
+    pub title: Sentence,
     /// What it helps with, what it costs, and what redrill could not try.
-    pub notes: Vec<String>,
-    /// Lines for a POSIX shell. They belong together, and end with a status other than 0 if they stop early.
+    pub notes: Vec<Sentence>,
+    /// Lines for a POSIX shell, with real names. They belong together, and end with a status other than 0 if they stop early.
     pub commands: Vec<String>,
     /// The notes that the reader must see before acting, such as those about data.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub cautions: Vec<String>,
+    pub cautions: Vec<Sentence>,
     /// What the commands change, such as `r1> CLUSTER FAILOVER`. These lines lack the checks, and are not for a shell.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub changes: Vec<String>,
+    pub changes: Vec<Sentence>,
     /// The commands as a file for `sh`. With `--check`, it only reads.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub script: Option<String>,
 }
 
 impl Advice {
-    #[must_use]
-    pub const fn new(title: String, notes: Vec<String>, commands: Vec<String>) -> Self {
-        Self {
-            title,
-            notes,
-            commands,
-            cautions: Vec::new(),
-            changes: Vec::new(),
-            script: None,
-        }
-    }
-
-    /// `file` is where its script is, if that was written.
-    #[must_use]
-    pub fn next_step(&self, file: Option<&Path>) -> NextStep {
-        let sentences = |texts: &[String]| texts.iter().map(Sentence::from).collect();
-        let instructions = Instructions {
-            notes: sentences(&self.notes),
-            cautions: sentences(&self.cautions),
-            changes: sentences(&self.changes),
-            ..Instructions::new(&self.title)
-        };
-        instructions.next_step(file)
-    }
-
-    /// The repair of a run. `file` is where its script is, if that was written.
-    #[must_use]
-    pub fn section(&self, file: Option<&Path>, details: bool) -> Section {
-        let mut step = self.next_step(file);
-        let notes = Sentence::join(std::mem::take(&mut step.details), " ");
-        // The notes can say what the script needs, so its command comes after them.
-        let commands = std::mem::take(&mut step.commands).into_iter();
-        let below_notes = [
-            Block::Paragraph(notes),
-            Block::indented(commands.map(Block::Command)),
-        ];
-        let mut blocks = vec![step.block(details), Block::indented(below_notes)];
-        if details || self.script.is_none() {
-            let lines = Block::indented([Block::Code(self.commands.join("\n"))]);
-            let how = Block::paragraph(format!(
-                "The same repair, to paste into a shell. {HOW_TO_RUN}"
-            ));
-            let title = "The commands with their checks, for a shell";
-            blocks.push(Block::indented([Block::Folded(title, vec![how, lines])]));
-        }
-        Section::new("Repair", blocks)
-    }
-
-    /// The commands are indented, so that no text in them can end their block.
-    #[must_use]
-    pub fn markdown(&self) -> String {
-        let words = format!("{}. {}", self.title, self.notes.join(" "));
-        let lines = self.commands.iter().flat_map(|it| it.lines());
-        let code: String = lines.map(|it| format!("    {it}\n")).collect();
-        format!(
-            "{}\n\n{code}",
-            crate::text::escape::markdown(words.trim_end())
-        )
-    }
-}
-
-/// An [`Advice`] whose nodes can still get their real names. It has the same fields, and the same form in JSON.
-#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Instructions {
-    pub title: Sentence,
-    pub notes: Vec<Sentence>,
-    /// These lines and the script have their real names already.
-    pub commands: Vec<String>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub cautions: Vec<Sentence>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub changes: Vec<Sentence>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub script: Option<String>,
-}
-
-impl Instructions {
     #[must_use]
     pub fn new(title: impl Into<Sentence>) -> Self {
         Self {
@@ -150,23 +71,54 @@ impl Instructions {
         lists.into_iter().flatten().chain([&mut self.title])
     }
 
+    /// The repair of a run. `file` is where its script is, if that was written.
     #[must_use]
-    pub fn shown(&self, names: &RealNames) -> Advice {
-        let shown = |all: &[Sentence]| all.iter().map(|text| text.shown(names)).collect();
-        Advice {
-            title: self.title.shown(names),
-            notes: shown(&self.notes),
-            commands: self.commands.clone(),
-            cautions: shown(&self.cautions),
-            changes: shown(&self.changes),
-            script: self.script.clone(),
+    pub fn section(&self, file: Option<&Path>, details: bool) -> Section {
+        let mut step = self.next_step(file);
+        let notes = Sentence::join(std::mem::take(&mut step.details), " ");
+        // The notes can say what the script needs, so its command comes after them.
+        let commands = std::mem::take(&mut step.commands).into_iter();
+        let below_notes = [
+            Block::Paragraph(notes),
+            Block::indented(commands.map(Block::Command)),
+        ];
+        let mut blocks = vec![step.block(details), Block::indented(below_notes)];
+        if details || self.script.is_none() {
+            let lines = Block::indented([Block::Code(self.commands.join("\n"))]);
+            let how = Block::paragraph(format!(
+                "The same repair, to paste into a shell. {HOW_TO_RUN}"
+            ));
+            blocks.push(Block::Indented(self.folded_commands(vec![how, lines])));
         }
+        Section::new("Repair", blocks)
     }
 
-    /// With the names of the drill.
+    pub(crate) fn commands_block(&self) -> Block {
+        let lines = (!self.commands.is_empty()).then(|| Block::Code(self.commands.join("\n")));
+        Block::Indented(self.folded_commands(lines.into_iter().collect()))
+    }
+
+    /// Without `changes`, only the commands say what is done, so they stay in sight.
+    fn folded_commands(&self, blocks: Vec<Block>) -> Vec<Block> {
+        if self.changes.is_empty() {
+            return blocks;
+        }
+        vec![Block::Folded(
+            "The commands with their checks, for a shell",
+            blocks,
+        )]
+    }
+
+    /// The commands are indented, so that no text in them can end their block.
     #[must_use]
-    pub fn in_drill(&self) -> Advice {
-        self.shown(&RealNames::default())
+    pub fn markdown(&self) -> String {
+        let words = sentence!("{}. {}", self.title, Sentence::join(&self.notes, " ")).in_drill();
+        let lines = self.commands.iter().flat_map(|it| it.lines());
+        let code: String = lines.map(|it| format!("    {it}\n")).collect();
+        format!(
+            "{}\n\n{code}",
+            crate::text::escape::markdown(words.trim_end())
+        )
     }
 }
 

@@ -45,7 +45,7 @@ pub(crate) struct Skipped {
 }
 
 /// Writes the test cases as a JUnit file with one suite. It has no times, so that it is reproducible.
-pub(crate) fn report_with_skipped(
+pub(crate) fn report(
     suite: &str,
     cases: &[Case],
     skipped: &[Skipped],
@@ -156,7 +156,7 @@ mod tests {
             case("seed 1", failed),
             case("seed 2", open),
         ];
-        report_with_skipped("kill-master", &cases, &[]).unwrap()
+        report("kill-master", &cases, &[]).unwrap()
     }
 
     #[test]

@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnostics::{Diagnostic, RealNames, Sentence, sentence};
-use crate::results::advice::Instructions;
+use crate::results::advice::Advice;
 use crate::results::summary::DrillOutcome;
 pub use effect::{Effect, Loss, Stop};
 use limits::Judged;
@@ -131,7 +131,7 @@ pub struct Emergency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<PathBuf>,
     #[serde(flatten)]
-    pub advice: Instructions,
+    pub advice: Advice,
 }
 
 /// A node for the picture of the cluster.
@@ -183,7 +183,7 @@ impl Rehearsal {
 
     /// The changes of the plan.
     #[must_use]
-    pub fn changes(&self) -> &[Instructions] {
+    pub fn changes(&self) -> &[Advice] {
         self.plan.as_ref().map_or(&[], |it| &it.changes)
     }
 

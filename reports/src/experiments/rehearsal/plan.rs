@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effect, Loss, PlacedNode, Rehearsal, Rehearsed, Stop};
 use crate::diagnostics::{Sentence, sentence};
-use crate::results::advice::Instructions;
+use crate::results::advice::Advice;
 use crate::results::expectations::ExpectationOutcome;
 use crate::text::{counted, rough_time, wrapped};
 
@@ -33,7 +33,7 @@ const USAGE: &str = "\
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Plan {
     /// In the order in which they are applied. There is none if nothing helps, or nothing is needed.
-    pub changes: Vec<Instructions>,
+    pub changes: Vec<Advice>,
     /// One for each change.
     #[serde(default)]
     pub risks: Vec<Risk>,

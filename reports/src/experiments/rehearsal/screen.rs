@@ -55,16 +55,21 @@ impl Rehearsal {
         }
     }
 
+    /// If the plan mends only what the assumptions have caused.
+    pub(crate) fn wait_with_plan(&self) -> Option<Block> {
+        let mut steps = self.diagnostics.iter().flat_map(|found| &found.next_steps);
+        let wait = "plan.sh is for assumed settings. Answer the open questions before you run it.";
+        (self.condition().is_some() && steps.all(|step| step.of_plan.is_none()))
+            .then(|| Block::paragraph(wait))
+    }
+
     /// Its changes in their order, its command, and its promise.
     fn short_plan(&self, plan: &Plan) -> Vec<Section> {
         let Some(promise) = self.promise() else {
             return Vec::new();
         };
-        let mut steps = self.diagnostics.iter().flat_map(|found| &found.next_steps);
-        if self.condition().is_some() && steps.all(|step| step.of_plan.is_none()) {
-            let wait =
-                "plan.sh is for assumed settings. Answer the open questions before you run it.";
-            return vec![Section::untitled([Block::paragraph(wait)])];
+        if let Some(wait) = self.wait_with_plan() {
+            return vec![Section::untitled([wait])];
         }
         let changes = plan.changes.iter().map(|change| NextStep {
             cautions: change.cautions.clone(),
@@ -103,22 +108,28 @@ impl Rehearsal {
             let stays_down = runs.effect.stop.stays_down();
             stays_down.then(|| sentence!("If {}: {}", name, explanation))
         });
-        let emergencies = self.on_the_day.iter().map(|emergency| {
-            NextStep {
-                when: Some(emergency.when.clone()),
-                ..emergency.advice.next_step(emergency.file.as_deref())
-            }
-            .block(true)
-        });
         let mut sections = vec![
             Section::new(Sentence::join(summary, " "), failures),
             Section::of_sentences("Why it stays down", causes),
             self.limits_section(),
         ];
         sections.extend(self.plan.iter().flat_map(|plan| self.whole_plan(plan)));
-        sections.push(Section::new("On the day", emergencies));
+        sections.push(self.on_the_day_section(false));
         sections.push(self.assumed_section());
         sections
+    }
+
+    /// A terminal has no room for the commands. They are in the scripts that it names.
+    pub(crate) fn on_the_day_section(&self, has_commands: bool) -> Section {
+        let emergencies = self.on_the_day.iter().flat_map(|emergency| {
+            let step = NextStep {
+                when: Some(emergency.when.clone()),
+                ..emergency.advice.next_step(emergency.file.as_deref())
+            };
+            let commands = has_commands.then(|| emergency.advice.commands_block());
+            [step.block(true)].into_iter().chain(commands)
+        });
+        Section::new("On the day", emergencies)
     }
 
     /// On which unknown facts the results depend.
@@ -150,7 +161,13 @@ impl Rehearsal {
         });
         let head = head(sentence!("{} {HOW_TO_APPLY}", plan.cost)).map(Block::sentences);
         vec![
-            Section::new("Plan", head.chain(changes)),
+            Section::new(
+                "Plan",
+                [Block::indented(self.wait_with_plan())]
+                    .into_iter()
+                    .chain(head)
+                    .chain(changes),
+            ),
             Section::new(promise, table(&plan.failures, &self.real_names)),
             rejected,
         ]

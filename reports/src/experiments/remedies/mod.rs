@@ -89,15 +89,7 @@ impl Remedies {
                     .map(|why| labelled("", &format!("Not advised: {why}"))),
             );
         }
-        if !self.unconfirmed.is_empty() {
-            text += &labelled(
-                "",
-                &format!(
-                    "Not confirmed, because too few runs differ: {}.",
-                    self.unconfirmed.join("; ")
-                ),
-            );
-        }
+        text.extend(self.not_confirmed().map(|words| labelled("", &words)));
         if has_details && !self.tried.is_empty() {
             text += &labelled("", &format!("Tried: {}.", self.tried.join("; ")));
         }
@@ -108,6 +100,12 @@ impl Remedies {
             );
         }
         text
+    }
+
+    pub(crate) fn not_confirmed(&self) -> Option<String> {
+        let changes = self.unconfirmed.join("; ");
+        (!changes.is_empty())
+            .then(|| format!("Not confirmed, because too few runs differ: {changes}."))
     }
 
     pub(crate) fn headline(&self) -> String {

@@ -172,9 +172,7 @@ impl Assessment<'_> {
     }
 
     fn unknown(&self, measure: Measure) -> String {
-        let why = self
-            .measures()
-            .find_map(|run| run.lower_bounds.get(&measure));
+        let why = self.measures().find_map(|run| run.why_incomplete(measure));
         why.map_or_else(|| "unknown".to_owned(), |why| format!("unknown: {why}"))
     }
 

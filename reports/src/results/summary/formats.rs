@@ -38,7 +38,7 @@ impl Summary {
         let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
         let mut skipped = self.missing_verdicts();
         skipped.extend(self.unchecked_commands());
-        junit::report_with_skipped(&self.drill, &cases, &skipped)
+        junit::report(&self.drill, &cases, &skipped)
     }
 
     fn missing_verdicts(&self) -> Vec<Skipped> {

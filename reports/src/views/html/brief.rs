@@ -32,7 +32,8 @@ pub fn brief_report(brief: &Brief, charted: Charted<'_>, command: &str, file: &s
                 main {
                     (super::lead::headline(verdict, class, &brief.headline, &basis))
                     (figure(&variants, 0))
-                    (brief.below_headline(true).html())
+                    (brief.below_headline().html())
+                    @if !brief.details.is_empty() { h2 { "Details" } (brief.details().html()) }
                     h2 { "Run it again" }
                     div.command { code { (command) } }
                 }

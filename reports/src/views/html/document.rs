@@ -15,6 +15,16 @@ impl Document {
     }
 }
 
+/// A note has a heading of a lower rank, so it would read as one more question without a title above it.
+#[cfg(feature = "command")]
+pub(super) fn questions_and_notes(answer: &crate::diagnostics::Answer) -> Html {
+    let notes = answer.document(answer.notes(true));
+    html! {
+        (answer.document([answer.questions(true)]).html())
+        @if !notes.sections.is_empty() { h2 { "Notes" } (notes.html()) }
+    }
+}
+
 struct Page<'a> {
     names: &'a RealNames,
 }

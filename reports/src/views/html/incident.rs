@@ -194,7 +194,7 @@ pub fn incident_page(
             h2.unseen { "Diagnostics" }
             (answer.all_proved().html())
             (answer.document(screen.sections.clone()).html())
-            (answer.questions_and_notes(true).html())
+            (super::document::questions_and_notes(answer))
             @if let Some((incident, details)) = logs { (from_logs(incident, details)) }
             div.command { code { (command) } }
         }

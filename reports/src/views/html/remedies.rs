@@ -22,6 +22,7 @@ pub fn remedies(found: &Remedies) -> String {
             }
         }
         @for why in &found.not_advised { p { "Not advised: " (why) } }
+        @if let Some(words) = found.not_confirmed() { p { (words) } }
         p.note {
             @if found.remedies.is_empty() { (found.headline()) }
             @else { "These are averages of " (found.seeds.end - found.seeds.start) " other seeds." }

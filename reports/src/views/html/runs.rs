@@ -3,7 +3,6 @@
 
 use maud::{Html, html};
 use redrill_sim::checkers::Verdict;
-use redrill_sim::scenario::Statistic::{Max, Median, Min, Percentile};
 use redrill_sim::scenario::{Measure, Unit};
 
 use super::data::Data;
@@ -12,9 +11,7 @@ use super::sections::{Column, card, table};
 use super::{RUN_STYLES, RunReport, details, events_section, opening, outcome_words, page};
 use crate::document::Document;
 use crate::drawing::model::Model;
-use crate::results::summary::{
-    Answer, Asker, DrillOutcome, Failure, Summary, by_result, measure_key,
-};
+use crate::results::summary::{Answer, Asker, DrillOutcome, Failure, Summary, by_result};
 use crate::results::words::paragraph;
 use crate::text::{counted, grouped};
 
@@ -72,7 +69,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
             (failed_seeds(summary))
             (distributions(summary))
             @if let Some((model, data, _)) = &worst { (details(model)) (events_section(data.left_out)) }
-            (all_measures(summary))
+            (Document::new([summary.measurements()]).html())
         }
         footer {
             "Created by redrill " (env!("CARGO_PKG_VERSION"))
@@ -245,30 +242,6 @@ fn basis(report: &RunsReport<'_>) -> Html {
         @if let Some(seed) = report.worst.map(|run| run.trace.header.seed) {
             " The picture, the timeline and the events are those of the worst one, "
             a href=(format!("{}/report.html", seed_folder(seed))) { "seed " (seed) } "."
-        }
-    }
-}
-
-fn all_measures(summary: &Summary) -> Html {
-    let columns = ["Values", "Minimum", "Median", "p95", "p99", "Maximum"];
-    let mut titles = vec![Column::Words("Measure")];
-    titles.extend(columns.map(Column::Number));
-    html! {
-        section aria-labelledby="measures" {
-            h2 #measures { "All measures" }
-            (table(&titles, &html! {
-                @for &measure in Measure::ALL {
-                    @if let Some(it) = summary.quantiles.get(&measure_key(measure)) {
-                        tr {
-                            th scope="row" { (measure.name()) }
-                            td.number { (grouped(it.count as u64)) }
-                            @for statistic in [Min, Median, Percentile(95.0), Percentile(99.0), Max] {
-                                td.number { (summary.cell(measure, statistic)) }
-                            }
-                        }
-                    }
-                }
-            }))
         }
     }
 }

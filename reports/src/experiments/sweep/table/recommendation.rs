@@ -91,7 +91,7 @@ impl Page<'_> {
             None => "no false failover".to_owned(),
         };
         let mut words = format!(
-            "  The record of {} caused {seen}. A pause that it does not contain can still come up \
+            "The record of {} caused {seen}. A pause that it does not contain can still come up \
              to {} times per year.",
             long_time(recorded_ms),
             number(record.unobserved_per_day_below * DAYS_PER_YEAR)
@@ -255,10 +255,10 @@ impl Page<'_> {
             let name = goal.measure.name();
             self.line(&match sweep.has_failures() {
                 true => format!(
-                    "  Masters failed, but no run measured {name}. `redrill explain {name}` says what it needs."
+                    "Masters failed, but no run measured {name}. `redrill explain {name}` says what it needs."
                 ),
                 false => format!(
-                    "  No master really failed in these runs, so {name} cannot be judged. Add a [[step]] \
+                    "No master really failed in these runs, so {name} cannot be judged. Add a [[step]] \
                      that crashes a master, or [[weather.crash]]."
                 ),
             });
@@ -305,20 +305,20 @@ impl Page<'_> {
             false => " The intervals do not exclude chance.",
         };
         let words = match (&front[..], none_seen) {
-            ([], _) => format!("  No configuration has a finite {delay} p95 to compare."),
+            ([], _) => format!("No configuration has a finite {delay} p95 to compare."),
             // The shortest node-timeout would look best, whatever the record justifies.
             (_, true) if self.sweep.advice.record.is_some() => return,
             ([first, ..], true) => format!(
-                "  No {rate} were observed. The lowest {delay} p95 was that of {names}.{}",
+                "No {rate} were observed. The lowest {delay} p95 was that of {names}.{}",
                 chance(self.has_clearly_least_delay(*first))
             ),
             ([only], false) => format!(
-                "  No other value did better than {names} in {delay} p95 or {rate}.{}",
+                "No other value did better than {names} in {delay} p95 or {rate}.{}",
                 chance(self.has_clearly_least_delay(*only) && self.has_clearly_least_rate(*only))
             ),
             (_, false) if self.sweep.has_drift() => return,
             (_, false) => format!(
-                "  By the estimates, the best trade-offs between {delay} p95 and {rate} are: {names}."
+                "By the estimates, the best trade-offs between {delay} p95 and {rate} are: {names}."
             ),
         };
         self.line(&words);

@@ -80,7 +80,7 @@ impl Summary {
         Section::new("Stories", stories.iter().flat_map(|story| story.blocks()))
     }
 
-    fn measurements(&self) -> Section {
+    pub(crate) fn measurements(&self) -> Section {
         let names = STATISTICS.map(|statistic| statistic.to_string());
         let mut columns = vec![("", Side::Left), ("values", Side::Right)];
         columns.extend(names.iter().map(|name| (name.as_str(), Side::Right)));

@@ -4,13 +4,11 @@ mod plan;
 
 use maud::{Html, html};
 
-use super::advice::advice;
 use super::stage::{self, still};
 use super::{header, lead};
 use crate::diagnostics::{RealNames, Sentence, sentence};
 use crate::document::{Block, Section};
 use crate::experiments::rehearsal::{Otherwise, Plan, Rehearsal, Rehearsed, Runs};
-use crate::results::advice::Advice;
 
 const STYLE: &str = include_str!("style.css");
 
@@ -22,10 +20,6 @@ const MOST_ALIKE: usize = 4;
 pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> String {
     let names = &rehearsal.real_names;
     let plan = rehearsal.plan.as_ref().filter(|it| !it.changes.is_empty());
-    let emergencies = rehearsal.on_the_day.iter().map(|it| Advice {
-        title: sentence!("If {}: {}", it.when, it.advice.title).shown(names),
-        ..it.advice.shown(names)
-    });
     let answer = rehearsal.answer();
     let without_effect = Section::untitled(rehearsal.facts_without_effect().map(Block::paragraph));
     let body = html! {
@@ -38,9 +32,9 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
             (failures(rehearsal, plan))
             (answer.document([rehearsal.condition_section(), rehearsal.limits_section()]).html())
             @if let Some(plan) = plan { (plan::section(rehearsal, plan)) }
-            (answer.questions_and_notes(true).html())
+            (super::document::questions_and_notes(&answer))
             (answer.document(rehearsal.plan.iter().map(Plan::rejected_section)).html())
-            (all_advice("On the day", emergencies.collect()))
+            (answer.document([rehearsal.on_the_day_section(true)]).html())
             (answer.document([rehearsal.assumed_section(), without_effect]).html())
             h2 { "What happened, and how to repeat it" }
             @if let Some(legend) = rehearsal.real_names.legend() { p.note { (legend) } }
@@ -51,10 +45,6 @@ pub fn rehearsal_report(rehearsal: &Rehearsal, command: &str, date: &str) -> Str
         footer { "Created by redrill " (env!("CARGO_PKG_VERSION")) ". The drills are in the same folder." }
     };
     super::page("Rehearsal", &[STYLE, stage::STYLE].concat(), &body)
-}
-
-fn all_advice(title: &str, all: Vec<Advice>) -> Html {
-    html! { @if !all.is_empty() { h2 { (title) } @for it in &all { (advice(it)) } } }
 }
 
 fn failures(rehearsal: &Rehearsal, plan: Option<&Plan>) -> Html {

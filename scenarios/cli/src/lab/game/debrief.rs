@@ -3,6 +3,7 @@
 use redrill::Drill;
 use redrill::internal::Depth;
 use redrill_reports::advice::Advice;
+use redrill_reports::diagnostics::Sentence;
 use redrill_reports::html::{Attempt, Debrief};
 use redrill_reports::summary::RunSummary;
 use redrill_sim::fault::Effect;
@@ -76,10 +77,9 @@ fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
     let (advice, run) = match is_down.then(|| redrill_operate::repaired_at_end(&sick, seed)) {
         Some(Some((mut advice, run))) => {
             if has_dead_nodes {
-                advice.cautions.insert(
-                    0,
-                    "This repair assumes that no dead node returns.".to_owned(),
-                );
+                advice
+                    .cautions
+                    .insert(0, "This repair assumes that no dead node returns.".into());
             }
             (advice, Ok(run))
         }
@@ -88,8 +88,8 @@ fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
     };
     Some(Attempt {
         title: format!("redrill's repair at {}", seconds(at_ms)),
-        commands: advice.changes,
-        cautions: advice.cautions,
+        commands: advice.changes.iter().map(Sentence::in_drill).collect(),
+        cautions: advice.cautions.iter().map(Sentence::in_drill).collect(),
         run,
     })
 }

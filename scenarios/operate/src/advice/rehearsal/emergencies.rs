@@ -1,6 +1,6 @@
 //! The ways out of the failures that stop the cluster.
 
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::{Emergency, Stop};
 use redrill_reports::text::rough_time;
@@ -76,14 +76,14 @@ pub(super) fn of_all_pods(bench: Bench<'_>, layout: &Layout) -> Result<Option<Al
             "The simulated cluster did not recover by itself.".into(),
         ),
         Stop::Ends { worst_ms, .. } => (
-            Instructions::new("Wait"),
+            Advice::new("Wait"),
             sentence!(
                 "In the simulation, the cluster recovered by itself after {}.",
                 rough_time(worst_ms)
             ),
         ),
         Stop::Unknown => (
-            Instructions::new("The result is unknown"),
+            Advice::new("The result is unknown"),
             "The simulation did not finish.".into(),
         ),
     };
@@ -124,7 +124,7 @@ fn emergency(layout: &Layout, tested: &Tested) -> Emergency {
     };
     let advice = match patient.repair(sick) {
         Some(repair) => patient.advice(&repair.change, &repair.trial),
-        None => Instructions::new(NONE_FOUND),
+        None => Advice::new(NONE_FOUND),
     };
     let and = if after_healing {
         "and is back"

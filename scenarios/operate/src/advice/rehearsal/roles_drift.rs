@@ -6,7 +6,7 @@
 
 use std::path::Path;
 
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_reports::rehearsal::Afterwards;
 use rustc_hash::FxHashMap;
@@ -29,7 +29,7 @@ pub(super) struct Risk<'a> {
     why: Sentence,
     nodes: Vec<String>,
     /// `None` if we found no way to safe roles.
-    pub(super) restore: Option<Instructions>,
+    pub(super) restore: Option<Advice>,
 }
 
 /// Those of updates and drains come first, because these are sure to happen.

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::Severity;
 use redrill_reports::rehearsal::{Emergency, Rehearsal};
 
@@ -89,7 +89,7 @@ fn add_risks(
 
 impl Folder<'_> {
     /// Moves the script of some advice into a file, and returns its path.
-    fn add_script(&mut self, advice: &mut Instructions) -> Option<PathBuf> {
+    fn add_script(&mut self, advice: &mut Advice) -> Option<PathBuf> {
         self.scripts.push(advice.script.take()?);
         Some(
             self.path

@@ -2,7 +2,7 @@
 
 use crate::advice::script::shell::Shell;
 use redrill_node::Bug;
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::Loss;
 use redrill_sim::dead_ends::unwritable;
@@ -202,7 +202,7 @@ pub(crate) fn meet_at_new_addresses(layout: &Layout, moved: &[usize]) -> Option<
 }
 
 impl Remedy {
-    pub(crate) fn advice(&self) -> Instructions {
+    pub(crate) fn advice(&self) -> Advice {
         let mut advice = Shell::for_layout(&self.application.layout).advice(&self.change, []);
         let cost = &self.applied.cost;
         if cost.loss == Loss::Nothing {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes};
+use redrill_reports::diagnostics::{Diagnostic, NextStep, Sentence, Severity, codes, sentence};
 use redrill_reports::document::{Block, Document, Section};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 
@@ -209,10 +209,9 @@ fn problem_text(diagnosis: &Diagnosis, tried: &Tried) -> Option<String> {
         let label = when
             .as_ref()
             .map(|when| format!("If {}: ", when.in_drill()));
-        let advice = advice.in_drill();
         let blocks = [
-            Block::paragraph(format!("{}{}.", label.unwrap_or_default(), advice.title)),
-            Block::paragraph(advice.notes.join(" ")),
+            Block::paragraph(sentence!("{}{}.", label.unwrap_or_default(), advice.title)),
+            Block::paragraph(Sentence::join(&advice.notes, " ")),
             Block::indented([Block::Code(advice.commands.join("\n"))]),
         ];
         text += &Document::new([Section::indented("", blocks)]).text(false);

@@ -6,7 +6,7 @@
 use crate::advice::script::shell::Shell;
 use redrill::Drill;
 use redrill_node::{SlotRange, SlotSet};
-use redrill_reports::advice::{Advice, Instructions};
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::sentence;
 use redrill_reports::summary::RunSummary;
 use redrill_sim::client::Logins;
@@ -156,7 +156,7 @@ impl Patient<'_> {
     }
 
     /// The commands for people.
-    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Instructions {
+    pub(crate) fn advice(&self, change: &Change, trial: &Trial) -> Advice {
         let mut shell = Shell::for_layout(self.layout);
         if let Some(seen) = &trial.seen {
             let running = self
@@ -191,7 +191,7 @@ pub fn repaired_at_end(drill: &Drill, seed: u64) -> Option<(Advice, RunSummary)>
         after_healing: false,
     };
     let repair = patient.repair(&Trial::run(drill.scenario(), seed).ok()?)?;
-    let advice = patient.advice(&repair.change, &repair.trial).in_drill();
+    let advice = patient.advice(&repair.change, &repair.trial);
     Some((advice, repair.trial.summary))
 }
 
@@ -228,14 +228,15 @@ pub fn add_repair(drill: &Drill, scenario: &Scenario, summary: &mut RunSummary) 
         .and_then(|sick| patient.repair(&sick));
     aftermath.repair = repair
         .as_ref()
-        .map(|repair| patient.advice(&repair.change, &repair.trial).in_drill());
+        .map(|repair| patient.advice(&repair.change, &repair.trial));
     if let (Some(advice), false) = (&mut aftermath.repair, after_healing) {
-        advice.title = format!(
+        advice.title = sentence!(
             "If the nodes that were down do not return: {}",
             advice.title
         );
     }
-    let remedy = aftermath.repair.as_ref().map_or(NONE_FOUND, |it| &it.title);
+    let remedy = aftermath.repair.as_ref();
+    let remedy = remedy.map_or_else(|| NONE_FOUND.to_owned(), |repair| repair.title.in_drill());
     // A repair that leaves some damage is the remedy of no single problem, unless it has ended the outage.
     let solved = match repair.as_ref().and_then(|repair| repair.trial.aftermath()) {
         // We say only once that there is no repair.

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{NextStep, Sentence, sentence};
 
 use crate::advice::script::shell::Shell;
@@ -15,7 +15,7 @@ use redrill::advice::change::{Act, Change, Work};
 pub struct Repair {
     /// Completes "if".
     pub when: Option<Sentence>,
-    pub advice: Instructions,
+    pub advice: Advice,
     /// They come before those of all other repairs.
     pub(super) urgent: Vec<NextStep>,
     before: Vec<NextStep>,

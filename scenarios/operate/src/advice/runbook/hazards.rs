@@ -155,8 +155,7 @@ impl Course<'_> {
                 keeps_data: repair
                     .as_ref()
                     .is_some_and(|it| it.trial.destroyed().is_none()),
-                advice: repair
-                    .map(|repair| patient.advice(&repair.change, &repair.trial).in_drill()),
+                advice: repair.map(|repair| patient.advice(&repair.change, &repair.trial)),
             })
         });
         each.collect()
@@ -192,8 +191,7 @@ impl Course<'_> {
             .then(|| placement::back_to(&after, self.layout))
             .flatten();
         let Some(back) = back else {
-            return (!first.tasks.is_empty())
-                .then(|| Ok(patient.advice(&first, &trial).in_drill()));
+            return (!first.tasks.is_empty()).then(|| Ok(patient.advice(&first, &trial)));
         };
         let change = first.then(&back);
         let lost = |it: &Trial| it.summary.measures.as_ref().map(|it| it.lost_acked_writes);
@@ -202,7 +200,7 @@ impl Course<'_> {
             .filter(|it| lost(it) <= lost(&trial) && !it.summary.is_down());
         Some(
             tried
-                .map(|trial| patient.advice(&change, &trial).in_drill())
+                .map(|trial| patient.advice(&change, &trial))
                 .ok_or_else(|| "The masters are others than before".to_owned()),
         )
     }

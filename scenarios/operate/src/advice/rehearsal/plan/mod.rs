@@ -11,7 +11,7 @@ mod pods;
 mod risks;
 
 use crate::advice::script::shell::Shell;
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{Sentence, sentence};
 use redrill_reports::rehearsal::limits::Limit;
 use redrill_reports::rehearsal::{Emergency, Loss, Plan, Risk};
@@ -49,7 +49,7 @@ pub(super) enum Aim {
 pub(super) struct Accepted {
     pub(super) aim: Aim,
     pub(super) change: Change,
-    pub(super) advice: Instructions,
+    pub(super) advice: Advice,
     before: Layout,
     prepared: Layout,
     applied: Applied,

@@ -11,7 +11,7 @@ pub(crate) mod parts;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use redrill_reports::advice::Instructions;
+use redrill_reports::advice::Advice;
 use redrill_reports::diagnostics::{RealNames, Sentence, sentence};
 use redrill_reports::summary::command_line;
 use redrill_sim::operator::{self, Placeholder};
@@ -100,13 +100,13 @@ impl<'a> Shell<'a> {
         &self,
         change: &Change,
         notes: impl IntoIterator<Item = Sentence>,
-    ) -> Instructions {
+    ) -> Advice {
         let cautions = [change.precautions(), change.cautions.clone()].concat();
         let all = cautions.iter().chain(&change.remarks).cloned();
-        let mut advice = Instructions {
+        let mut advice = Advice {
             notes: all.chain(notes).collect(),
             cautions,
-            ..Instructions::new(&change.title)
+            ..Advice::new(&change.title)
         };
         if let Err(error) = self.add_commands(change, &mut advice) {
             advice.warn(sentence!("Error: {error}."));
@@ -114,7 +114,7 @@ impl<'a> Shell<'a> {
         advice
     }
 
-    fn add_commands(&self, change: &Change, advice: &mut Instructions) -> Result<(), UnknownNode> {
+    fn add_commands(&self, change: &Change, advice: &mut Advice) -> Result<(), UnknownNode> {
         advice.commands = self.block(change)?;
         advice.script = Some(self.repair_file(change)?);
         advice.changes = outline::outline(change);
