@@ -26,7 +26,7 @@ pub use judge::{checkers, dead_ends, exam, succession};
 pub use log::trace_io::TraceHash;
 pub use log::{contact, state, trace, trace_io};
 pub use log::{recorder, server_lines};
-pub use machine::{clock, disk, network, rng, tcp};
+pub use machine::{network, rng, tcp};
 pub use scenario::limits;
 pub use scenario::words;
 pub use worlds::real::{Ask, interview};

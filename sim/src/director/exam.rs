@@ -1,6 +1,5 @@
 //! Leads the cluster through its exam. `crate::exam` has the tasks and their limits.
 
-use crate::scenario::Step;
 use redrill_node::{
     Engine, Fact, NodeId, Quirk, ReplicationId, RoleChange, VoteRefusal, WallMillis,
 };
@@ -17,6 +16,7 @@ use crate::log::state::ClusterState;
 use crate::log::trace::{Event, FaultSource, NodeNumber, Record};
 use crate::machine::rng::Purpose;
 use crate::scenario::CrashKind;
+use crate::scenario::Step;
 use crate::scenario::commands::{is_harmless, is_of_data};
 use crate::scenario::words::list;
 

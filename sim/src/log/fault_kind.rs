@@ -5,7 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::words::list;
 use crate::scenario::{CrashKind, StallKind};
 
 /// What the event log calls a fault.
@@ -103,30 +102,6 @@ impl FaultKind {
 }
 
 impl FaultKind {
-    /// What happened to these nodes: `m1 and r1 were killed`.
-    #[must_use]
-    pub fn happened_to(self, names: &[String]) -> String {
-        let were = if names.len() == 1 { "was" } else { "were" };
-        let names = list(names);
-        let what = match self {
-            Self::Crash(CrashKind::Kill) => "killed",
-            Self::Crash(CrashKind::PowerOff) => "without power",
-            Self::Crash(CrashKind::Shutdown) => "shut down",
-            Self::Stall(_) => "paused",
-            Self::Partition | Self::Block | Self::BlockBusPort => "cut off",
-            Self::Degrade => "behind bad links",
-            Self::SlowDisk => return format!("the disk of {names} was slow"),
-            Self::FullDisk => return format!("the disk of {names} was full"),
-            Self::Resync => return format!("{names} copied all data again"),
-            Self::Clock => return format!("the clock of {names} jumped"),
-            Self::Restart => "restarted",
-            Self::Overload => "overloaded",
-            Self::Run => return format!("an operator's command on {names}"),
-            Self::Load => return "the load changed".to_owned(),
-        };
-        format!("{names} {were} {what}")
-    }
-
     /// The name for several faults of this kind.
     #[must_use]
     pub const fn plural(self) -> &'static str {

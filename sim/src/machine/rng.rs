@@ -138,12 +138,6 @@ impl Stream {
         self.0.fill_bytes(&mut bytes);
         bytes
     }
-
-    pub fn shuffle<T>(&mut self, items: &mut [T]) {
-        for last in (1..items.len()).rev() {
-            items.swap(last, self.below(last as u64 + 1) as usize);
-        }
-    }
 }
 
 /// 64 random bits that depend only on the arguments, not on earlier draws. This is how latency
@@ -208,16 +202,5 @@ mod tests {
         for count in buckets {
             assert!((9_500..10_500).contains(&count), "{buckets:?}");
         }
-    }
-
-    #[test]
-    fn a_shuffle_keeps_every_item() {
-        let mut items: Vec<u32> = (0..100).collect();
-        Streams::new(1)
-            .stream(Purpose::StepTarget, 0)
-            .shuffle(&mut items);
-        assert_ne!(items, (0..100).collect::<Vec<_>>());
-        items.sort_unstable();
-        assert_eq!(items, (0..100).collect::<Vec<_>>());
     }
 }

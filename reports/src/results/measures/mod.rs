@@ -295,7 +295,7 @@ impl Measures {
             read_unavailable_ms: unavailable.reads_ms,
             bus_bytes_per_node_s: tally.bus.bytes_per_node_s(),
             coverage_gap_ms: history.longest_outage().ms(),
-            dual_master_ms: ms(findings.dual_master_us()),
+            dual_master_ms: ms(findings.dual_master_us),
             lost_acked_writes: findings.ledger.lost.len() as u64,
             evicted_keys: Some(findings.ledger.evicted as u64).filter(|keys| *keys > 0),
             has_evicted: tally.states.has_evicted(),

@@ -1,7 +1,7 @@
 /* Each program here asks the kernel some questions, and prints "check: QUESTION: ANSWER" for each.
  *
  * It runs twice: as a program on Linux, and as a command of a module in a simulated server. The answers must be the same.
- * The comparison needs the whole simulator, so it is in `scenarios/cli/tests/real_servers/linux.rs`. No answer may depend on
+ * The comparison needs the whole simulator, so it is in `scenarios/cli/tests/slow/real_servers/linux.rs`. No answer may depend on
  * how fast the real machine is. */
 
 #define _GNU_SOURCE

@@ -14,7 +14,6 @@ mod tests;
 
 use std::collections::VecDeque;
 
-use crate::log::trace::Access;
 use bytes::BytesMut;
 use redrill_node::formats::resp::{ReplyDecoder, RequestDecoder};
 use redrill_node::{Reply, command_digest};
@@ -24,6 +23,7 @@ use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind, shown};
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::recorder::Recorder;
+use crate::log::trace::Access;
 use crate::log::trace::ErrorCode;
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Operation, Outcome};
 use crate::scenario::NodeSpec;

@@ -2,7 +2,7 @@
 //!
 //! A node would serve a slot if its process runs, its cluster state is ok, and it is a master that
 //! owns the slot according to its own view. Two such nodes are legal for a while, under different
-//! config epochs. But this is the time in which writes can be lost, so reports show it.
+//! config epochs. But writes are lost if both acknowledge some, so `dual-master-time` measures that.
 
 use redrill_node::{Fact, SlotRange};
 
@@ -11,35 +11,17 @@ use super::served_slots::ServedSlots;
 use super::slot_map::overlap;
 use crate::log::trace::{Event, Header, NodeNumber, Outcome, Phase, Record};
 
-/// A time in which two masters would serve the same slots.
-#[derive(Clone, PartialEq, Debug)]
-pub struct DualMaster {
-    /// The earlier master first.
-    pub nodes: (NodeNumber, NodeNumber),
-    /// Their config epochs at the start of this time.
-    pub epochs: (u64, u64),
-    pub slots: Vec<SlotRange>,
-    /// Microseconds since the run began.
-    pub from_us: u64,
-    pub to_us: u64,
-    /// How long both masters acknowledged writes to these slots: from the first write of the one
-    /// that began later to the last write of the one that stopped earlier. 0 if these times do not
-    /// overlap.
-    pub both_acknowledged_us: u64,
-}
-
 pub(super) struct DualMasterTracker {
     served: ServedSlots,
     measuring: bool,
     open: Vec<OpenDualMaster>,
-    ended: Vec<DualMaster>,
+    longest_us: u64,
 }
 
 struct OpenDualMaster {
     nodes: (NodeNumber, NodeNumber),
-    epochs: (u64, u64),
     slots: Vec<SlotRange>,
-    from_us: u64,
+    /// The first and the last write of each.
     acknowledged: [Option<(u64, u64)>; 2],
 }
 
@@ -49,7 +31,7 @@ impl DualMasterTracker {
             served: ServedSlots::new(header),
             measuring: false,
             open: Vec::new(),
-            ended: Vec::new(),
+            longest_us: 0,
         }
     }
 
@@ -65,42 +47,41 @@ impl DualMasterTracker {
             }
         } else if let Event::Node { node, fact } = &record.event {
             if changes_service(fact) {
-                self.update(cluster, *node, at_us);
+                self.update(cluster, *node);
             }
         } else if let Event::Process { node, .. } = &record.event {
-            self.update(cluster, *node, at_us);
+            self.update(cluster, *node);
         } else if record.event.begins(Phase::Disturb) {
             self.measuring = true;
         } else if record.event.begins(Phase::Audit) || record.event.begins(Phase::Done) {
-            self.end(at_us);
+            self.end();
         }
     }
 
-    pub(super) fn finish(mut self, at_us: u64) -> Vec<DualMaster> {
-        self.end(at_us);
-        self.ended.sort_by_key(|dual| (dual.from_us, dual.nodes));
-        self.ended
+    /// The longest time in which two masters acknowledged writes to the same slots.
+    pub(super) fn finish(mut self) -> u64 {
+        self.end();
+        self.longest_us
     }
 
-    fn end(&mut self, at_us: u64) {
+    fn end(&mut self) {
         for dual in std::mem::take(&mut self.open) {
-            self.close(dual, at_us);
+            self.close(&dual);
         }
         self.measuring = false;
     }
 
-    fn update(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
+    fn update(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber) {
         let Some(now) = cluster.node(node) else {
             return;
         };
         let serves = now.process == Process::Running && now.state_ok && now.replica_of.is_none();
         if self.served.update(cluster, node, serves).is_some() {
-            self.update_duals(cluster, node, at_us);
+            self.update_duals(cluster, node);
         }
     }
 
-    fn update_duals(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber, at_us: u64) {
-        let epoch = |node: NodeNumber| cluster.node(node).map_or(0, |now| now.config_epoch);
+    fn update_duals(&mut self, cluster: &ClusterModel<'_>, node: NodeNumber) {
         let mut kept = Vec::with_capacity(self.open.len());
         let mut ended = Vec::new();
         for dual in std::mem::take(&mut self.open) {
@@ -113,7 +94,7 @@ impl DualMasterTracker {
         }
         self.open = kept;
         for dual in ended {
-            self.close(dual, at_us);
+            self.close(&dual);
         }
         if self.served.of(node).is_empty() || !self.measuring {
             return;
@@ -129,9 +110,7 @@ impl DualMasterTracker {
             }
             self.open.push(OpenDualMaster {
                 nodes: (other, node),
-                epochs: (epoch(other), epoch(node)),
                 slots,
-                from_us: at_us,
                 acknowledged: [None; 2],
             });
         }
@@ -167,24 +146,12 @@ impl DualMasterTracker {
         }
     }
 
-    fn close(&mut self, dual: OpenDualMaster, at_us: u64) {
-        if dual.from_us == at_us {
-            return;
+    /// From the first write of the master that began later to the last write of the one that stopped earlier.
+    fn close(&mut self, dual: &OpenDualMaster) {
+        if let [Some((first_one, last_one)), Some((first_other, last_other))] = dual.acknowledged {
+            let both_us = (last_one.min(last_other)).saturating_sub(first_one.max(first_other));
+            self.longest_us = self.longest_us.max(both_us);
         }
-        let both_acknowledged_us = match dual.acknowledged {
-            [Some((first_one, last_one)), Some((first_other, last_other))] => last_one
-                .min(last_other)
-                .saturating_sub(first_one.max(first_other)),
-            [_, None] | [None, Some(_)] => 0,
-        };
-        self.ended.push(DualMaster {
-            nodes: dual.nodes,
-            epochs: dual.epochs,
-            slots: dual.slots,
-            from_us: dual.from_us,
-            to_us: at_us,
-            both_acknowledged_us,
-        });
     }
 }
 
@@ -203,9 +170,10 @@ const fn changes_service(fact: &Fact) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_log::{Log, THIRDS};
+    use super::super::test_log::Log;
     use super::*;
     use crate::log::trace::{PauseKind, ProcessChange};
+    use crate::scenario::CrashKind;
 
     #[test]
     fn a_master_that_resumes_after_its_replacement_overlaps_with_it() {
@@ -224,13 +192,19 @@ mod tests {
                 .operation(write, Some(write), node, 1, Outcome::Ok);
         }
         log.at(25_050).m1_follows_r1();
-        let findings = log.converge_and_check();
-        let [dual] = &findings.dual_masters[..] else {
-            panic!("{findings:#?}")
-        };
-        assert_eq!((dual.nodes, dual.epochs), ((3, 0), (4, 1)));
-        assert_eq!(dual.slots, [THIRDS[0]]);
-        assert_eq!((dual.from_us, dual.to_us), (25_000_000, 25_050_000));
-        assert_eq!(findings.dual_master_us(), 10_000);
+        assert_eq!(log.converge_and_check().dual_master_us, 10_000);
+    }
+
+    #[test]
+    fn a_killed_master_does_not_overlap_with_its_successor() {
+        let mut log = Log::formed();
+        log.at(19_000).operation(1, Some(1), "m1", 1, Outcome::Ok);
+        log.at(20_000).crash("m1", CrashKind::Kill);
+        log.later(1600).agree_on_failure("m1").elect_r1(100);
+        for write in [2, 3] {
+            log.later(10)
+                .operation(write, Some(write), "r1", 1, Outcome::Ok);
+        }
+        assert_eq!(log.converge_and_check().dual_master_us, 0);
     }
 }

@@ -7,7 +7,7 @@
 //! The checkers judge the servers, so they accept everything that Redis Cluster allows, even if it
 //! surprises users: two masters for a slot under different epochs for a while, or a stalled master
 //! that answers queued clients before its first cron. Such times are measured instead
-//! ([`DualMaster`]), and lost writes are explained ([`LossLedger`]).
+//! ([`Findings::dual_master_us`]), and lost writes are explained ([`LossLedger`]).
 //!
 //! No checker says how long the cluster may take while faults happen: that depends on too much. After the last
 //! fault it is easy to say, so random drills end with an exam ([`crate::exam`]). But what a node decides alone, from the
@@ -81,7 +81,6 @@ use serde::{Deserialize, Serialize};
 
 pub use checks::{Check, NotChecked};
 pub use cluster_model::ClusterModel;
-pub use dual_masters::DualMaster;
 pub use invariant::Invariant;
 pub use loss_ledger::StepWrites;
 pub use loss_ledger::{LossCause, LossGroup, LossLedger, LostWrite};
@@ -166,8 +165,8 @@ pub struct Findings {
     pub tested: BTreeSet<Invariant>,
     /// Acknowledged writes that were lost, and why.
     pub ledger: LossLedger,
-    /// Times in which slots had two masters, ordered by their start.
-    pub dual_masters: Vec<DualMaster>,
+    /// The longest time in which two masters acknowledged writes to the same slots.
+    pub dual_master_us: u64,
 }
 
 impl Findings {
@@ -193,15 +192,6 @@ impl Findings {
         codes.sort_unstable();
         codes.dedup();
         codes
-    }
-
-    /// The longest time in which two masters acknowledged writes to the same slots.
-    pub fn dual_master_us(&self) -> u64 {
-        let times = self.dual_masters.iter();
-        times
-            .map(|dual| dual.both_acknowledged_us)
-            .max()
-            .unwrap_or(0)
     }
 
     /// Whether the log has the evidence for a check.
@@ -284,7 +274,7 @@ pub fn check(trace: &Trace) -> Findings {
     }
     checkers.finish(&cluster, &mut findings);
     occasions.finish(&trace.records, &mut findings);
-    findings.dual_masters = dual_masters.finish(cluster.now_us());
+    findings.dual_master_us = dual_masters.finish();
     if let Some(words) = why_incomplete(trace, &cluster) {
         findings.unknown(None, cluster.now_us(), &[], words);
     }

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use crate::log::trace::Access;
 use redrill_node::{
     Engine, EpochChange, Fact, FailCleared, FailoverKind, FailureReport, KeyspaceChange, KnownNode,
     NodeId, ReplicationId, RoleChange, SlotChange, SlotRange, StateReason,
@@ -14,6 +13,7 @@ use redrill_node::{
 
 use super::{Findings, Invariant, Verdict, check};
 use crate::log::evidence::Evidence;
+use crate::log::trace::Access;
 use crate::log::trace::{
     ClientInfo, Event, FaultKind, FaultTargets, Header, NodeInfo, NodeNumber, Operation, Outcome,
     Phase, ProcessChange, Record, SCHEMA_VERSION, StateLoad, Trace,

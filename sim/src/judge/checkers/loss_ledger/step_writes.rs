@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::log::trace::Access;
 use redrill_node::formats::resp::split_args;
 use redrill_node::{Fact, Word, key_digest, key_of_command, key_slot};
 
 use super::LostWrite;
 use crate::client::digest_of_write;
 use crate::client::operator::NOT_READ;
+use crate::log::trace::Access;
 use crate::log::trace::{Event, Evidence, Operation, Outcome, Record, Trace};
 use crate::scenario::commands::has_spare_keys;
 
