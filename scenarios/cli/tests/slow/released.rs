@@ -112,6 +112,54 @@ fn a_finished_sweep_is_shown_completely() {
     }
 }
 
+/// The default folders of 0.9 as it left them, without their pages and charts.
+fn with_default_folders() -> TempDir {
+    let folder = saved_by("966228f6");
+    let [saved, default] = ["default-folders", "redrill-out"].map(|name| folder.path().join(name));
+    fs::rename(saved, default).unwrap();
+    folder
+}
+
+#[test]
+fn a_sweep_goes_on_in_its_default_folder_and_then_has_the_new_version() {
+    let folder = with_default_folders();
+    let journal = folder
+        .path()
+        .join("redrill-out/both-sweep-1d800abe/runs.ndjson");
+    for (seeds, finished, version) in [(1, "2 of 2", 1), (2, "2 of 4", 2), (2, "4 of 4", 2)] {
+        let done = run(&folder, &format!("{SWEEP} {seeds}"));
+        assert_eq!(done.code, 0, "{}", done.err);
+        assert!(
+            done.err.contains(&format!("{finished} runs are already")),
+            "{}",
+            done.err
+        );
+        let text = fs::read_to_string(&journal).unwrap();
+        assert!(
+            text.starts_with(&format!("{{\"schema_version\":{version},")),
+            "{text}"
+        );
+        assert_eq!(text.lines().count(), 1 + 2 * seeds);
+    }
+}
+
+#[test]
+fn a_search_with_a_limit_goes_on_in_its_default_folder() {
+    let folder = with_default_folders();
+    let results = folder.path().join("redrill-out/short-search-6da849b2");
+    let before = fs::read(results.join("runs.ndjson")).unwrap();
+    let search =
+        "sweep short.toml --find step.1.restart-after=500ms..4s --expect failovers<=0 --seeds 1";
+    let done = run(&folder, search);
+    assert!(
+        results.join("search.json").exists(),
+        "{}{}",
+        done.out,
+        done.err
+    );
+    assert_eq!(fs::read(results.join("runs.ndjson")).unwrap(), before);
+}
+
 /// Panics if `old` has a value where `new` has none, or one of another type.
 #[track_caller]
 fn assert_same_types(new: &Value, old: &Value, path: &str) {

@@ -61,18 +61,8 @@ pub(super) fn of_recordings(weather: &Weather, fixed: &[String]) -> String {
     text
 }
 
-#[doc(hidden)]
-impl Sweep {
-    #[must_use]
-    pub const fn has_programs(&self) -> bool {
-        !self.programs.is_empty()
-    }
-
-    /// A short hash that identifies the drill and the varied values.
-    #[must_use]
-    pub fn digest(&self) -> String {
-        Header::of(self).digest()
-    }
+pub(super) fn digest(sweep: &Sweep) -> String {
+    Header::of(sweep).digest()
 }
 
 impl Header {

@@ -31,7 +31,7 @@ type Difference<'a> = &'a dyn Fn(Value) -> Result<Option<&'static str>, BadResul
 #[derive(Debug)]
 pub struct Journal {
     path: PathBuf,
-    file: Mutex<File>,
+    file: Mutex<OpenFile>,
 }
 
 /// An error in reading or writing the journal.
@@ -129,12 +129,16 @@ impl Journal {
             header.clone_into(&mut text);
         }
         if finished.is_empty() || text.len() != size {
-            let new = path.with_file_name(".redrill-runs.new");
-            let written = std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path));
-            written.map_err(failed)?;
+            replace(&path, &text).map_err(failed)?;
         }
-        let file = OpenOptions::new().append(true).open(&path);
-        let file = Mutex::new(file.map_err(failed)?);
+        let runs = text.split_once('\n').map_or("", |(_, runs)| runs);
+        let file = Mutex::new(OpenFile {
+            file: OpenOptions::new()
+                .append(true)
+                .open(&path)
+                .map_err(failed)?,
+            renewed: (!text.starts_with(header)).then(|| format!("{header}{runs}")),
+        });
         Ok((Self { path, file }, finished))
     }
 
@@ -156,11 +160,28 @@ impl Journal {
         };
         let text = serde_json::to_string(line);
         let text = text.map_err(|error| failed(error.into()))? + "\n";
-        let mut file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
-        file.write_all(text.as_bytes())
-            .and_then(|()| file.flush())
-            .map_err(failed)
+        let mut open = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(renewed) = open.renewed.take() {
+            open.file = replace(&self.path, &renewed).map_err(failed)?;
+        }
+        open.file.write_all(text.as_bytes()).map_err(failed)
     }
+}
+
+#[derive(Debug)]
+struct OpenFile {
+    file: File,
+    /// The text with today's header, if another release began the file. It gets that before our first line, which the
+    /// other release may not be able to read.
+    renewed: Option<String>,
+}
+
+/// Returns the new file, for appending.
+fn replace(path: &Path, text: &str) -> io::Result<File> {
+    let new = path.with_file_name(".redrill-runs.new");
+    std::fs::write(&new, text)?;
+    std::fs::rename(&new, path)?;
+    OpenOptions::new().append(true).open(path)
 }
 
 /// Removes the last line if an interrupt cut it off. Some editors remove only its line break.

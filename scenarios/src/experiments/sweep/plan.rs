@@ -15,6 +15,7 @@ use super::runner::Wanted;
 use super::variant::{Load, Variant};
 use super::weather_runs::Risks;
 use crate::drill::library::is_of_library;
+use crate::drill::unknown::Unknown;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
 use crate::run::servers::RealServers;
 use crate::run::shard::Shard;
@@ -81,6 +82,7 @@ pub struct Sweep {
     pub(super) unknown_paths: Vec<String>,
     pub(super) configurations: Vec<PlannedConfiguration>,
     pub(super) warnings: Vec<Diagnostic>,
+    pub(super) assumptions: Vec<String>,
 }
 
 /// A configuration of a sweep.
@@ -172,6 +174,9 @@ impl Sweep {
         }
         let configurations = configurations(&axes, &base.scenario, &arguments.fixed, &load)?;
         let paths = axes.iter().map(|axis| axis.path.clone());
+        let assumptions = assumptions(&base, |unknown| {
+            axes.iter().any(|axis| unknown.has_key(&axis.path))
+        });
         let unknown_paths = paths.filter(|path| is_unknown(&base, path)).collect();
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,
@@ -202,6 +207,7 @@ impl Sweep {
             base: base.scenario,
             configurations,
             warnings: base.warnings,
+            assumptions,
             text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
             file,
         })
@@ -223,6 +229,11 @@ impl Sweep {
 }
 
 /// The axes of `[sweep]` and of the command line. For the same path the command line wins.
+pub(super) fn assumptions(base: &ParsedDrill, is_varied: impl Fn(&Unknown) -> bool) -> Vec<String> {
+    let fixed = base.unknowns.iter().filter(|unknown| !is_varied(unknown));
+    fixed.map(Unknown::assumption).collect()
+}
+
 fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidDrill> {
     let fixed = |axis: &Axis| {
         let mut fixed = arguments.fixed.iter();
@@ -381,6 +392,17 @@ pub(super) fn combinations(axes: &[Axis]) -> Vec<Vec<usize>> {
 /// For the command. Any release may change these.
 #[doc(hidden)]
 impl Sweep {
+    #[must_use]
+    pub const fn has_programs(&self) -> bool {
+        !self.programs.is_empty()
+    }
+
+    /// A short hash that identifies the drill and the varied values.
+    #[must_use]
+    pub fn digest(&self) -> String {
+        super::identity::digest(self)
+    }
+
     /// As [`Sweep::from_file`], for real servers.
     ///
     /// # Errors
@@ -400,6 +422,11 @@ impl Sweep {
     /// Whether the value at this path is varied.
     pub fn varies(&self, path: &str) -> bool {
         self.axes.iter().any(|axis| axis.path == path)
+    }
+
+    /// What the runs assume for the values that are `"unknown"` and not varied, as clauses.
+    pub fn assumptions(&self) -> &[String] {
+        &self.assumptions
     }
 
     /// Warnings about settings that are valid but probably not intended.

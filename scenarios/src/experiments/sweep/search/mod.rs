@@ -71,6 +71,7 @@ pub struct Search {
     seeds: Seeds,
     subject: Subject,
     warnings: Vec<Diagnostic>,
+    assumptions: Vec<String>,
 }
 
 /// One combination of the values of the other axes.
@@ -145,6 +146,13 @@ impl Search {
             .map(|axis| axis.path.clone())
             .collect();
         subject.limits = limits.texts(&base.scenario);
+        let assumptions = super::plan::assumptions(&base, |unknown| {
+            unknown.has_key(&subject.path)
+                || arguments
+                    .axes
+                    .iter()
+                    .any(|axis| unknown.has_key(&axis.path))
+        });
         subject.notes = limits.notes(&base.scenario);
         let mut search = Self {
             seeds: seeds(options, &servers, &base.scenario)?,
@@ -154,6 +162,7 @@ impl Search {
             text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
             base: base.scenario,
             warnings: base.warnings,
+            assumptions,
             subject,
             file,
             servers,
@@ -342,6 +351,11 @@ impl Search {
         &self.warnings
     }
 
+    /// What the runs assume for the values that are `"unknown"` and not varied, as clauses.
+    pub fn assumptions(&self) -> &[String] {
+        &self.assumptions
+    }
+
     /// Identifies the drill and the options. The range and the seeds are not part of it, so others can use the finished runs.
     pub fn digest(&self) -> String {
         let Self {
@@ -356,8 +370,9 @@ impl Search {
             identity::of_recordings(&self.base.weather, fixed),
             serde_json::to_string(&self.base.builds()).unwrap_or_default(),
             format!(
-                "{} {world} {fixed:?} {lines:?} {limits:?}",
-                self.subject.path
+                "{} {world} {fixed:?} {lines:?} {}",
+                self.subject.path,
+                limits.identity()
             ),
         ];
         parts.extend(self.servers.client_hashes());

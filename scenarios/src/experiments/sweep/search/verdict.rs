@@ -21,6 +21,21 @@ pub(super) enum Limits {
 }
 
 impl Limits {
+    /// A part of the digest in saved searches, so it must not change. The text of a limit has its subject.
+    pub(super) fn identity(&self) -> String {
+        let Self::Given(limits) = self else {
+            return "OfDrill".to_owned();
+        };
+        let each = limits.iter().map(|limit| {
+            let Expectation { measure, statistic, comparison, bound, text, line, subject: _ } = limit;
+            format!(
+                "Expectation {{ measure: {measure:?}, statistic: {statistic:?}, comparison: {comparison:?}, \
+                 bound: {bound:?}, text: {text:?}, line: {line} }}"
+            )
+        });
+        format!("Given([{}])", Vec::from_iter(each).join(", "))
+    }
+
     pub(super) fn of(goals: &[Goal], scenario: &Scenario) -> Result<Self, InvalidDrill> {
         if !goals.is_empty() {
             let limits: Result<_, _> = goals.iter().map(for_one_run).collect();
