@@ -410,7 +410,9 @@ impl InvalidDrill {
         shown: &str,
         text: &str,
         bytes: Range<usize>,
-        [message, label, help]: [&str; 3],
+        message: &str,
+        label: &str,
+        help: &str,
     ) -> Self {
         let mut sources = Sources::default();
         let whole = sources.add(shown, &super::pasted_passwords::hidden(text));

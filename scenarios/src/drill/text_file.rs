@@ -61,14 +61,11 @@ pub fn check_text(text: &[u8]) -> io::Result<()> {
             "it has zero bytes, like UTF-16 without a byte order mark: save it as UTF-8",
         ));
     }
-    // A terminal ends lines with CR CR LF, and a cell of a table can contain LF.
-    let count = |end: u8| {
-        text.trim_ascii_end()
-            .iter()
-            .filter(|byte| **byte == end)
-            .count()
-    };
-    if count(b'\r') > 2 * count(b'\n') {
+    // A terminal draws a line again after a CR, and a cell of a table can contain LF. So we go by what most lines end with.
+    let pairs = || text.trim_ascii_end().array_windows();
+    let with_cr = pairs().filter(|pair| matches!(pair, [b'\r', next] if !b"\r\n".contains(next)));
+    let with_lf = pairs().filter(|pair| matches!(pair, [_, b'\n']));
+    if with_cr.count() > 2 * with_lf.count() {
         return Err(not_text(
             "its lines end with CR alone: save it with LF or CRLF",
         ));
@@ -144,7 +141,14 @@ mod tests {
 
     #[test]
     fn utf_8_and_both_kinds_of_utf_16_give_the_same_text() {
-        for text in ["name = \"größer 🦀\"\r\n", "a\r\r\nb\r\r\n", "a\r", "a", ""] {
+        for text in [
+            "name = \"größer 🦀\"\r\n",
+            "a\r\r\nb\r\r\n",
+            "\r$ \r$ a\r\r\nb",
+            "a\r",
+            "a",
+            "",
+        ] {
             let marked = format!("\u{feff}{text}");
             for bytes in [
                 text.into(),

@@ -54,7 +54,7 @@ pub(crate) fn collect(
         text.extend(lists.map(|(_, list)| list));
     }
     let known = RealCluster::parse(&text, "nodes.txt").map(|known| match evidence {
-        Evidence::OneList | Evidence::Lists => known.with_engine(cluster.scenario.engine),
+        Evidence::OneList | Evidence::Lists => known.with_version(cluster.scenario.engine.into()),
         Evidence::Live => live(cluster, known, asked, &added.addresses, &mut text),
     });
     Some(completed(known, text, case, added))

@@ -280,7 +280,7 @@ fn a_list_with_a_line_in_bold_is_refused_with_that_line() {
             .collect();
         let index = dice.below(lines.len());
         lines[index] = format!("**{}**", lines[index].trim());
-        let text = format!("**Please help**\n{}", lines.join("\n"));
+        let text = format!("**My slots are gone**\n{}", lines.join("\n"));
         let error = RealCluster::parse(&text, "").err();
         assert_eq!(error, Some(ImportError::Bold { line: index + 2 }), "{text}");
     });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Engine, NodeFlags, NodeId, SavedNode, ServerVersion, Slot};
+use redrill_node::{NodeFlags, NodeId, SavedNode, ServerVersion, Slot};
 
 use super::copies::told::Told;
 use super::live::Given;
@@ -162,12 +162,6 @@ impl RealCluster {
     pub fn with_config(mut self, text: &str, source: &str) -> Result<Self, ImportError> {
         self.read_settings(text, source)?;
         Ok(self)
-    }
-
-    /// Sets the version of the servers to that of an engine.
-    #[must_use]
-    pub fn with_engine(self, engine: Engine) -> Self {
-        self.with_version(engine.into())
     }
 
     /// Sets the version of the servers. If no engine has it, all results of the drill say so.

@@ -87,8 +87,14 @@ impl ImportError {
         };
         let help = match self {
             Self::Unreadable(error) => {
-                let words = [error.problem.as_str(), error.field, error.hint];
-                return InvalidDrill::in_text(shown, text, error.span.clone(), words);
+                return InvalidDrill::in_text(
+                    shown,
+                    text,
+                    error.span.clone(),
+                    &error.problem,
+                    error.field,
+                    error.hint,
+                );
             }
             Self::Empty | Self::NoNodes | Self::NoList => {
                 "use the output of redis-cli CLUSTER NODES, CLUSTER SHARDS or --cluster check, or the address of a \

@@ -134,7 +134,8 @@ impl Label {
         let mut words = prefix
             .split([' ', '\t', '|', '"'])
             .take_while(|word| !is_end(word));
-        let word = words.find(|word| is_name(word) && !is_zone(word, &prefix));
+        let word = words
+            .find(|word| is_name(word) && !is_zone(word, &prefix) && !is_date_with_clock(word));
         let word = word.unwrap_or_default();
         let word = without_date(word).trim_matches(['[', ']']);
         // `kubectl logs --prefix` writes pod/NAME/CONTAINER.
@@ -184,6 +185,11 @@ fn is_name(word: &str) -> bool {
         && !others.any(|other| other.len() > 1 && other.eq_ignore_ascii_case(bare) || other == bare)
 }
 
+/// Web servers write both as one word, which has the letters of the month: `[10/Jan/2027:00:02:30`.
+fn is_date_with_clock(word: &str) -> bool {
+    jiff::civil::DateTime::strptime("%d/%b/%Y:%T", word.trim_prefix('[')).is_ok()
+}
+
 /// Such as CET or PDT after a time of day. Elsewhere, WEST is a host, and so it is after the date of syslog, which has no zone.
 fn is_zone(word: &str, prefix: &str) -> bool {
     let word = word.trim_suffix(']');
@@ -193,10 +199,12 @@ fn is_zone(word: &str, prefix: &str) -> bool {
     let Some(place) = prefix.substr_range(word).filter(|_| is_abbreviation) else {
         return false;
     };
-    let before = prefix[..place.start]
-        .trim_end()
-        .trim_suffix(" AM")
-        .trim_suffix(" PM");
+    let before = prefix[..place.start].trim_end();
+    // Go writes the offset and then the name of the zone.
+    let before = match before.rsplit_once(' ') {
+        Some((time, offset)) if offset.len() == 5 && offset.starts_with(['+', '-']) => time,
+        Some(_) | None => before.trim_suffix(" AM").trim_suffix(" PM"),
+    };
     let last = before.rsplit([' ', '[']).next().unwrap_or(before);
     let is_clock = last.contains(':')
         && last.ends_with(|letter: char| letter.is_ascii_digit())
@@ -245,6 +253,8 @@ mod tests {
                 "Sat 2027-01-09 14:34:36 CET host0 redis-server[7]: ",
                 "host0",
             ),
+            ("2027-01-09 14:34:36 +0100 CET n1 ", "n1"),
+            ("[10/Jan/2027:00:02:30 +0000] n1 ", "n1"),
             (
                 "Sat 2027-07-10 14:34:36 WEST EAST redis-server[7]: ",
                 "EAST",

@@ -64,7 +64,19 @@ pub(crate) fn zones(text: &str) -> BTreeMap<NodeId, String> {
 /// The indexes of the lines from the first key to the last value. Empty if the text has no reply.
 pub(crate) fn lines_of_reply(text: &str) -> Range<usize> {
     let line_of = |offset: usize| text[..offset].matches('\n').count();
-    match (text.find("slots"), text.rfind("replication-offset")) {
+    // Prose can have the word too. The key has no other word before it in its line.
+    let is_first_word = |offset: &usize| {
+        let mut before = text[..*offset]
+            .chars()
+            .rev()
+            .take_while(|letter| *letter != '\n');
+        !before.any(char::is_alphabetic)
+    };
+    let first = text
+        .match_indices("slots")
+        .map(|(offset, _)| offset)
+        .find(is_first_word);
+    match (first, text.rfind("replication-offset")) {
         // The offset, `health` and its value follow.
         (Some(first), Some(last)) => line_of(first)..line_of(last) + 4,
         _ => 0..0,
