@@ -46,7 +46,7 @@ pub struct Drill {
     world: WorldKind,
     world_is_given: bool,
     jobs: usize,
-    add_repair: Option<AddRepair>,
+    pub(crate) add_repair: Option<AddRepair>,
     /// The clients that the test adds.
     clients: Vec<TestClient>,
     script: Option<Script>,

@@ -99,7 +99,7 @@ pub struct HuntReport {
     /// See [`RealServers::arguments`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub server_arguments: Vec<String>,
-    /// See [`RealServers::client_hashes`].
+    /// See `RealServers::client_hashes`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_hashes: Vec<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

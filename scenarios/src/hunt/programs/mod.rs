@@ -73,7 +73,7 @@ pub(super) const fn seed_of_drill(number: u64) -> u64 {
 
 impl ProgramHunt {
     #[must_use]
-    pub fn new(drill: Drill) -> Self {
+    pub fn new(mut drill: Drill) -> Self {
         let (mut base, scenario) = (drill.keys(), drill.scenario());
         // The other limits fit only the steps of the drill.
         let limits = base.get("expect").and_then(limits_of_repeats);
@@ -86,6 +86,8 @@ impl ProgramHunt {
             base.entry("duration").or_insert(DURATION.into());
         }
         base.insert("program".into(), placed_programs(scenario));
+        // Most of its drills leave a problem, and nobody reads their repairs.
+        drill.add_repair = None;
         Self { drill, base }
     }
 
