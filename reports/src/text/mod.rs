@@ -17,15 +17,19 @@ pub const TERMINAL_WIDTH: usize = 80;
 pub fn wrapped(line: &str, width: usize) -> String {
     let words = line.trim_start();
     let indent = &line[..line.len() - words.len()];
-    // Another crate of the user's build can change the defaults of textwrap by its features.
-    let options = Options::new(width)
+    let options = at_spaces(width)
         .initial_indent(indent)
-        .subsequent_indent(indent)
-        .break_words(false)
+        .subsequent_indent(indent);
+    textwrap::fill(words, options.break_words(false))
+}
+
+/// Another crate of the user's build can change the defaults of textwrap by its features, so these are all set.
+#[must_use]
+pub fn at_spaces(width: usize) -> Options<'static> {
+    Options::new(width)
         .word_separator(WordSeparator::AsciiSpace)
         .word_splitter(WordSplitter::NoHyphenation)
-        .wrap_algorithm(WrapAlgorithm::FirstFit);
-    textwrap::fill(words, options)
+        .wrap_algorithm(WrapAlgorithm::FirstFit)
 }
 
 /// Whole lines for a terminal. The first begins with the label, and the others are indented as far.

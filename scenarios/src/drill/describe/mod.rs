@@ -7,6 +7,7 @@ use std::fmt::Write;
 
 use redrill_node::formats::rdb::Version;
 use redrill_reports::text::counted;
+use redrill_reports::text::{TERMINAL_WIDTH, at_spaces};
 use redrill_sim::log::attempt::VERBS;
 use redrill_sim::scenario::{Formation, Keys, Measure, Scenario, Step, StepExpectation, Trigger};
 use redrill_sim::words::latency_text;
@@ -70,10 +71,7 @@ fn wrapped(text: &str) -> String {
         let number = line.trim_start().split_once(". ").map(|(number, _)| number);
         let is_step = number.is_some_and(|number| number.parse::<u32>().is_ok());
         let indent = if is_step { "     " } else { "    " };
-        let options = textwrap::Options::new(80)
-            .subsequent_indent(indent)
-            .word_separator(textwrap::WordSeparator::AsciiSpace)
-            .word_splitter(textwrap::WordSplitter::NoHyphenation);
+        let options = at_spaces(TERMINAL_WIDTH).subsequent_indent(indent);
         result.push_str(&textwrap::fill(line, options));
         result.push('\n');
     }

@@ -8,6 +8,7 @@ use redrill_reports::document::{Block, Section};
 use redrill_reports::lead::Spread;
 use redrill_reports::rehearsal::{Effect, Loss, Stop};
 use redrill_reports::table::{Side, Table};
+use redrill_reports::text::at_spaces;
 use redrill_reports::text::counted;
 use redrill_sim::scenario::StepAction;
 
@@ -187,11 +188,8 @@ fn table(layout: &Layout, failures: &[Failure], trials: &[Vec<Trial>]) -> Block 
         let [lost, why] =
             [(label(layout, failure), COLUMNS[0]), (why, COLUMNS[1])].map(|(text, width)| {
                 let text = text.shown(&layout.real_names);
-                let whole_names = textwrap::Options::new(width)
-                    .word_separator(textwrap::WordSeparator::AsciiSpace)
-                    .word_splitter(textwrap::WordSplitter::NoHyphenation);
                 Vec::from_iter(
-                    textwrap::wrap(&text, whole_names)
+                    textwrap::wrap(&text, at_spaces(width))
                         .into_iter()
                         .map(String::from),
                 )
