@@ -101,8 +101,10 @@ impl Rehearsal {
     #[must_use]
     pub fn answer(&self) -> Answer {
         let has_untried_cases = self.is_interrupted && !self.unknowns.is_empty();
-        let otherwise = if self.open_facts().next().is_some() || has_untried_cases {
+        let otherwise = if self.open_facts().next().is_some() {
             "Whether the usual failures do lasting harm depends on open questions".into()
+        } else if has_untried_cases {
+            "It was interrupted before it could judge the failures below".into()
         } else {
             self.summary()
         };

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::{CAREFUL_RESTART, Effect, PLAIN_RESTART, Rehearsal, Rehearsed};
+use super::{Effect, Rehearsal, Rehearsed};
 use crate::diagnostics::Sentence;
 use crate::document::{Block, Document, Section};
 use crate::text::counted;
@@ -37,21 +37,9 @@ fn find(rehearsal: &Rehearsal, name: &Sentence) -> Option<Effect> {
     found.map(|it| it.result.effect)
 }
 
-/// Before version 3, the only rolling restart had failovers, and the name of the plain one.
-fn with_current_names(rehearsal: &Rehearsal) -> Rehearsal {
-    let mut renamed = rehearsal.clone();
-    for failure in &mut renamed.failures {
-        if rehearsal.schema_version < 3 && failure.name == PLAIN_RESTART {
-            failure.name = CAREFUL_RESTART.into();
-        }
-    }
-    renamed
-}
-
 impl Comparison {
     #[must_use]
     pub fn of(one: &Rehearsal, other: &Rehearsal) -> Self {
-        let (one, other) = (&with_current_names(one), &with_current_names(other));
         let has_one_of_version_1 = (one.schema_version == 1) != (other.schema_version == 1);
         let mut failures: Vec<Compared> = Vec::new();
         for name in one

@@ -4,6 +4,7 @@ mod answer;
 pub mod compare;
 mod effect;
 pub mod limits;
+mod migrate;
 pub(crate) mod plan;
 mod prometheus;
 mod screen;
@@ -157,7 +158,7 @@ impl Rehearsal {
     pub fn read(json: &str) -> Result<Self, String> {
         let rehearsal: Self = serde_json::from_str(json).map_err(|error| error.to_string())?;
         match rehearsal.schema_version {
-            1..=SCHEMA_VERSION => Ok(rehearsal),
+            1..=SCHEMA_VERSION => Ok(migrate::rehearsal(rehearsal)),
             version => Err(format!(
                 "it has version {version}, and this redrill reads up to {SCHEMA_VERSION}: update redrill"
             )),
