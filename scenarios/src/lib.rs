@@ -96,7 +96,8 @@ pub use redrill_reports::expectations::{EvaluatedExpectation, ExpectationOutcome
 pub use redrill_reports::measures::{Measures, Story, Value};
 #[cfg(feature = "experiments")]
 pub use redrill_reports::remedies::Remedies;
-pub use redrill_reports::summary::{Failure, Quantiles, RunSummary, Summary};
+pub use redrill_reports::summary::{DrillOutcome, Failure, Quantiles, RunSummary, Summary};
+pub use redrill_reports::text::junit::JunitError;
 pub use run::client::Cluster;
 pub use run::finished::FinishedRun;
 pub use run::outcome::Outcome;
@@ -105,6 +106,13 @@ pub use run::program::values::NoValue;
 pub use run::servers::RealServers;
 pub use run::{RunDrillError, client};
 pub use steer::{Failover, NodeView, PeerView, Reply, ScriptError, StartedStep, SteeredCluster};
+
+/// The types of the fields of [`Measures`] that the manual shows.
+pub mod measures {
+    pub use redrill_reports::measures::{
+        Failover, FailoverHow, Operations, OutageReason, ShardOutage,
+    };
+}
 
 /// Types of the simulation.
 pub mod sim {
@@ -116,7 +124,8 @@ pub mod sim {
     /// The event log of a run. It follows the simulation, so match its enums with `_` and `..`.
     pub mod trace {
         pub use redrill_sim::trace::{
-            Event, Fact, Header, Operation, Outcome, Phase, Record, Trace,
+            Access, ErrorCode, Event, Fact, Header, Operation, Outcome, Phase, Record, Returned,
+            Trace,
         };
     }
 }

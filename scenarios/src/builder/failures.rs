@@ -107,7 +107,7 @@ impl Drill {
                 let loss =
                     by_client.map_or(loss, |own| format!("{own} The drill has no limit for that"));
                 warnings::show(&format!(
-                    "{loss} (expect.lost-acked-writes). Drill::what_helps() tries remedies."
+                    "{loss} (expect.lost-acked-writes). Drill::what_helps(), of the feature `experiments`, tries remedies."
                 ));
             }
             if let Some(stuck) = assessment.stuck_program() {

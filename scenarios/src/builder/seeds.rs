@@ -289,7 +289,7 @@ impl<'a> Batch<'a> {
                 measures.set_values(&end.values);
             }
             if let Some(whole) = whole {
-                whole.advise(summary);
+                whole.advise(summary, end.failure.is_some());
             }
             if self.names_bugs {
                 name_known_bugs(scenario, summary);

@@ -103,13 +103,14 @@ pub(crate) struct WholeDrill {
 
 impl WholeDrill {
     /// The words about an outage advise a key for the step, which `crash` and its like do not take.
-    pub(crate) fn advise(&self, summary: &mut RunSummary) {
+    pub(crate) fn advise(&self, summary: &mut RunSummary, has_failed: bool) {
         let mut outages = summary.measures.iter().flat_map(|run| &run.outages);
         let Some(outage) = outages.rfind(|outage| outage.step >= Some(self.first_added_step))
         else {
             return;
         };
-        let has_returned = outage.is_open;
+        // A script that has failed, for example in a wait, did not choose to return.
+        let has_returned = outage.is_open && !has_failed;
         summary.advise_script(has_returned);
     }
 }

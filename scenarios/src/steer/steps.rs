@@ -139,7 +139,7 @@ impl<'a> SteeredCluster<'a> {
         if needs_other_commands(command) {
             let message = format!(
                 "{shown} would have no effect, because each command gets a new connection. \
-                 Send it from your own code, with Drill::client"
+                 Send it from your own code, with Drill::program"
             );
             return Err(ScriptError::new(Kind::Other, message));
         }

@@ -176,7 +176,7 @@ impl Remedy {
             Self::WhatHelps => {
                 let how = match reader {
                     Reader::OfCommand => "Add --what-helps",
-                    Reader::OfTest => "Call Drill::what_helps()",
+                    Reader::OfTest => "Call Drill::what_helps(), of the feature `experiments`",
                     Reader::OfFile => "Run the drill with --what-helps",
                 };
                 say!("{how}. It measures each remedy, and its cost.")

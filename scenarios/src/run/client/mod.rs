@@ -45,7 +45,6 @@ impl ClientResult for () {
 }
 
 /// Stable Rust can name the type of an endless loop only as what a function returns.
-#[doc(hidden)]
 pub trait Returns {
     type Output;
 }

@@ -172,6 +172,15 @@ fn a_steered_run_is_judged_like_any_other() {
         "{outage}"
     );
     both_die(true).assert_valid();
+    let waited = run("", |cluster| {
+        cluster.crash("m1,r1")?;
+        cluster.wait_for_failover()?;
+        Ok(())
+    });
+    assert!(
+        !waited.passed() && !crate::one_line(&waited).contains("returned during"),
+        "{waited}"
+    );
     let of_file = run("step = [{ at = '1s', crash = 'm1,r1' }]", |_| Ok(()));
     assert!(!of_file.passed() && !of_file.to_string().contains("allow_outage()"));
 
