@@ -25,3 +25,4 @@ mod simulation;
 mod stale_reads;
 mod steps;
 mod supervisors;
+mod threads;

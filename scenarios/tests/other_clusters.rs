@@ -232,3 +232,23 @@ fn a_mistake_says_what_is_wrong() {
         assert!(error.contains(message), "{cluster}: {error}");
     }
 }
+
+#[test]
+fn a_step_of_a_rolling_drill_can_be_set_by_its_place_among_all_nodes() {
+    for name in ["rolling-restart", "rolling-upgrade"] {
+        let drill = || Drill::from_library(name).unwrap();
+        let moved = drill().set("step.4.at=41s").unwrap();
+        let trigger = &moved.scenario().steps[3].trigger;
+        assert!(
+            matches!(
+                trigger,
+                Trigger::At {
+                    at_us: 41_000_000,
+                    ..
+                }
+            ),
+            "{trigger:?}"
+        );
+        assert!(drill().set("step.10.at=41s").is_err());
+    }
+}

@@ -52,7 +52,7 @@ fn with_real_names_the_explanations_of_each_drill_have_no_other_name() {
                 assert_eq!(old, None, "{}: {text}", entry.name);
             }
         });
-        judged_again.unwrap();
+        assert_eq!(judged_again.unwrap().summary.runs.len(), 1);
     });
 }
 

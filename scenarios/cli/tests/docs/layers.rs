@@ -21,12 +21,12 @@ const OPERATE: &str = "import::read import::facts import::write diagnosis \
     incident::read incident::timeline incident::wording incident::rules incident::answer incident::drill";
 
 /// A diagnosis and the rules of advice simulate nothing, and only a drill that is to run is parsed.
-const NEVER: [(&str, &str); 5] = [
-    ("import::read", "redrill::layout"),
-    ("import::facts", "redrill::layout"),
-    ("diagnosis", "redrill::advice::trial"),
-    ("advice::rules", "redrill::advice::trial"),
-    ("advice::rules", "crate::run"),
+const NEVER: [(&str, &[&str]); 5] = [
+    ("import::read", &["layout"]),
+    ("import::facts", &["layout"]),
+    ("import::write", &["trial", "Runner"]),
+    ("diagnosis", &["trial", "Runner", "Drill"]),
+    ("advice::rules", &["trial", "run", "Runner", "Drill"]),
 ];
 
 /// The source of a crate, its layers, and the files beside them.
@@ -73,6 +73,17 @@ fn forbidden<'a>(code: &'a str, allowed: &[&str], depth: usize) -> Vec<&'a str> 
         .collect()
 }
 
+/// Whether a path from `crate` or `redrill` has this name, also in a group.
+fn imports(code: &str, name: &str) -> bool {
+    let starts = ["crate::", "redrill::"].into_iter();
+    let mut paths = starts.flat_map(|start| code.split(start).skip(1));
+    paths.any(|rest| {
+        let path = rest.split([';', '(']).next().unwrap_or(rest);
+        path.split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+            .any(|word| word == name)
+    })
+}
+
 /// The files of a module and its children, except those of tests, each with its depth and code.
 fn modules(folder: &Path, name: &str, depth: usize) -> Vec<(PathBuf, usize, String)> {
     let own = folder.join(name.replace("::", "/"));
@@ -99,8 +110,8 @@ fn each_folder_uses_only_those_before_it() {
             let never = NEVER.iter().filter(|(folder, _)| folder == name);
             for (file, depth, code) in modules(&root().join(source), name, 1) {
                 let mut statements = forbidden(&code, &layers[..=layer], depth);
-                let paths = never.clone().map(|(_, path)| *path);
-                statements.extend(paths.filter(|path| code.contains(path)));
+                let names = never.clone().flat_map(|(_, names)| *names);
+                statements.extend(names.filter(|name| imports(&code, name)));
                 found.extend(
                     statements
                         .iter()
