@@ -50,7 +50,4 @@ jobs:
         check: ${{ fromJSON(needs.list.outputs.names) }}
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The check `api` builds the last release.
-          fetch-depth: 0
       - run: .ci/promises ${{ matrix.check }}

@@ -28,9 +28,6 @@ jobs:
       RUSTUP_TOOLCHAIN: 1.100.1
     steps:
       - uses: actions/checkout@v5
-        with:
-          # The check of the API builds the last release.
-          fetch-depth: 0
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - uses: Swatinem/rust-cache@v2
       - uses: actions/cache@v4
