@@ -13,6 +13,7 @@ mod explain;
 mod files;
 mod findings;
 mod help;
+mod http_listener;
 mod human;
 mod hunt;
 mod import;

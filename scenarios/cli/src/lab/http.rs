@@ -13,13 +13,13 @@ use axum::http::{StatusCode, header};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{Html, IntoResponse, Response};
 use axum::routing::{get, post};
-use axum::serve::ListenerExt;
 use redrill_sim::limits::TEXT_MB;
 use tokio::net::TcpListener;
 
 use super::requests::Request;
 use super::state::{Lab, State};
 use super::{page, runs, view};
+use crate::http_listener::HttpListener;
 use crate::serve::browsers;
 use crate::serve::token::after_token;
 
@@ -65,9 +65,7 @@ pub(super) async fn serve(listener: TcpListener, site: Site, token: String) {
     let prefix = format!("/{token}/").into();
     let guard = from_fn_with_state(Guard { prefix, policy }, guard);
     let site = Router::new().fallback_service(routes).layer(guard);
-    // Without it, a small reply after a large one waits for an acknowledgement.
-    let listener = listener.tap_io(|stream| _ = stream.set_nodelay(true));
-    let _ = axum::serve(listener, site).await;
+    let _ = axum::serve(HttpListener(listener), site).await;
 }
 
 fn routes() -> Router<Arc<Lab>> {

@@ -16,6 +16,7 @@ use super::heal::heal;
 use super::requests::{Control, Sender};
 use super::status::Status;
 use super::{ServeArguments, routes};
+use crate::http_listener::HttpListener;
 use crate::output;
 
 /// The ports of the nodes were free when the command started, so this takes only a moment.
@@ -125,7 +126,7 @@ async fn answer_requests(listener: TcpListener, control: &Arc<Control>) {
         let mut status = control.status.clone();
         async move { while status.changed().await.is_ok() {} }
     };
-    let server = axum::serve(listener, routes::guarded(control));
+    let server = axum::serve(HttpListener(listener), routes::guarded(control));
     let server = tokio::spawn(server.with_graceful_shutdown(end_of_drill()).into_future());
     end_of_drill().await;
     // Somebody may still read the result.
