@@ -99,7 +99,7 @@ fn draw(trace: &Trace) {
         expectations: &[],
         command: "redrill run",
     };
-    assert!(html::report(&run, None).ends_with("</html>"));
+    assert!(html::report(&run, &[], None).ends_with("</html>"));
     assert!(!crate::views::perfetto::json_of(&model).is_empty());
 }
 

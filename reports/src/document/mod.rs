@@ -106,6 +106,14 @@ impl Section {
         Self::new(title, [Block::indented(blocks)])
     }
 
+    /// What the command has printed about its input before the runs.
+    pub(crate) fn about_input(warnings: &[String]) -> Self {
+        let cautions = warnings
+            .iter()
+            .map(|text| Block::Caution(crate::text::capitalized(text).into()));
+        Self::untitled(cautions)
+    }
+
     pub fn of_sentences(
         title: &str,
         sentences: impl IntoIterator<Item = impl Into<Sentence>>,

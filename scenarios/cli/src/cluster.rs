@@ -8,9 +8,11 @@ use std::path::{Path, PathBuf};
 use redrill::internal::DeploymentFile;
 use redrill_node::ServerVersion;
 use redrill_operate::import::{ImportError, RealCluster};
+use redrill_reports::diagnostics::Severity;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::import::{AccessArguments, Import, SourceArguments, Target};
+use crate::input_warnings;
 use crate::output::ViewArguments;
 use crate::scripts::REPAIR_FOLDER;
 use crate::{Exit, files, output};
@@ -125,6 +127,18 @@ fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let diagnosis = &import.examined.diagnosis;
     if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
         ViewArguments::default().report(&import.screen(Path::new(REPAIR_FOLDER)));
+    } else {
+        let all = diagnosis.warnings.iter();
+        for warning in all.filter(|found| found.severity == Severity::Warning) {
+            let (label, title) = (
+                format!("warning[{}]", warning.code),
+                warning.title.shown(&diagnosis.real_names),
+            );
+            input_warnings::give(
+                &label,
+                &format!("{title}. `redrill check` says more about this cluster."),
+            );
+        }
     }
     import.check_start()?;
     let file = keep(&import.examined.drill.text, out).map_err(|why| match why {

@@ -5,6 +5,7 @@ use std::fs::{File, TryLockError};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use crate::input_warnings;
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use redrill::{Drill, FinishedRun};
 use redrill_node::ServerVersion;
@@ -14,14 +15,12 @@ use redrill_reports::charts::{self, Chart, ReferencePoint};
 use redrill_reports::html::RunsReport;
 use redrill_reports::summary::Summary;
 use redrill_reports::sweep::{self, Sweep};
-use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill_reports::theme::Theme;
 use redrill_reports::{html, terminal, timeline};
 use redrill_sim::limits::TEXT_MB;
 use redrill_sim::scenario::{Step, StepAction, Trigger};
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::trace_io;
-use redrill_sim::words::list;
 use tempfile::NamedTempFile;
 
 use super::output::Styled;
@@ -42,15 +41,7 @@ pub(crate) fn read_drill(
 /// Prints the errors or the warnings of a drill that was read. Its runs search for repairs.
 pub(crate) fn checked(read: Result<Drill, redrill::InvalidDrill>) -> Result<Drill, Exit> {
     let drill = read?.with_repairs(redrill_operate::add_repair);
-    output::warnings(drill.warnings());
-    let assumptions = drill.assumptions();
-    if !assumptions.is_empty() {
-        let note = format!(
-            "note: the drill has unknown values. Its runs assume that {}. `redrill rehearse` tries the other cases too.",
-            list(&assumptions)
-        );
-        output::message(&wrapped(&note, TERMINAL_WIDTH));
-    }
+    input_warnings::of_drill(drill.warnings(), &drill.assumptions());
     Ok(drill)
 }
 
@@ -62,8 +53,9 @@ pub(crate) fn warn_without_fault(drill: &Drill) {
     };
     if scenario.steps.iter().all(only_prepares) && scenario.weather.is_calm() && !scenario.has_exam
     {
-        output::message(
-            "warning: nothing fails in this drill, because it has no [[step]] and no [weather].\n\
+        input_warnings::give(
+            "warning",
+            "nothing fails in this drill, because it has no [[step]] and no [weather]. \
              Add a step such as at = \"10s\", crash = \"m1\", or see `redrill drills`",
         );
     }
@@ -85,7 +77,7 @@ pub(crate) fn write_run(run: &FinishedRun<'_>, folder: &Path) -> Result<(), Stri
     write(&folder.join("timeline.svg"), svg.as_bytes())?;
     let png = timeline::png(trace, &options).map_err(|error| error.to_string())?;
     write(&folder.join("timeline.png"), &png)?;
-    match run.report() {
+    match run.report_with(&input_warnings::all(), None) {
         Some(report) => write(&folder.join("report.html"), report.as_bytes()),
         None => Ok(()),
     }
@@ -139,6 +131,7 @@ pub(crate) fn write_runs(
     let report = html::runs_report(&RunsReport {
         summary,
         worst: worst.as_ref(),
+        input_warnings: &input_warnings::all(),
         command,
     });
     write(&folder.join("report.html"), report.as_bytes())
@@ -210,7 +203,7 @@ pub(crate) fn write_charts(
     command: &str,
     folder: &Path,
 ) -> Result<(), String> {
-    let report = html::sweep_report(sweep, references, command);
+    let report = html::sweep_report(sweep, references, &input_warnings::all(), command);
     write(&folder.join("report.html"), report.as_bytes())?;
     let charts = charts::charts(sweep, references, Theme::LIGHT);
     charts

@@ -19,6 +19,7 @@ mod hunt;
 mod import;
 mod incident;
 mod init;
+mod input_warnings;
 mod internal_error;
 mod interrupt;
 mod kubernetes;

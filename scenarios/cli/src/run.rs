@@ -20,6 +20,7 @@ use super::output::{Styled, ViewArguments};
 use super::{Exit, Format, files, human, interrupt, one_result, output};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
+use crate::input_warnings;
 use crate::servers::ServerArguments;
 use crate::sweep::Seeds;
 use crate::why::{Explained, Why};
@@ -397,7 +398,7 @@ fn write_for_ci(arguments: &RunArguments, summary: &Summary) -> Result<(), Strin
         files::write_named(path, &junit)?;
     }
     match &arguments.markdown {
-        Some(path) => files::append_text(path, &summary.markdown()),
+        Some(path) => files::append_text(path, &summary.markdown_with(&input_warnings::all())),
         None => Ok(()),
     }
 }

@@ -24,6 +24,7 @@ use super::{Exit, Format, files, interrupt, one_result, output, trials};
 use crate::cluster::ClusterArguments;
 use crate::completions::DrillPath;
 use crate::files::SweepJson;
+use crate::input_warnings;
 use crate::servers::ServerArguments;
 
 /// Run a drill with many configurations and recommend one of them, or find where it begins to fail.
@@ -171,7 +172,7 @@ pub(crate) fn sweep(arguments: &SweepArguments) -> Exit {
             return Exit::InvalidDrill;
         }
     };
-    output::warnings(sweep.warnings());
+    input_warnings::of_drill(sweep.warnings(), sweep.assumptions());
     sweep.forewarning().inspect(|it| output::message(it));
     let folder = match &arguments.out {
         Some(folder) => folder.clone(),
@@ -221,7 +222,7 @@ fn search(
 ) -> Result<Exit, Exit> {
     let command = command_line(&command(arguments, &servers));
     let search = Search::from_file_on(&arguments.drill, find, options, servers)?;
-    output::warnings(search.warnings());
+    input_warnings::of_drill(search.warnings(), search.assumptions());
     let default_folder =
         || trials::default_folder(search.name(), "search", &search.digest(), options.shard);
     let folder = arguments.out.clone().unwrap_or_else(default_folder);
@@ -318,8 +319,9 @@ fn run(
     }
     let simulations: BTreeSet<u32> = finished.values().filter_map(|it| it.simulation).collect();
     if simulations.len() > 1 {
-        output::message(
-            "warning: these runs come from two versions of the simulation, so the configurations \
+        input_warnings::give(
+            "warning",
+            "these runs come from two versions of the simulation, so the configurations \
              may differ because of that. Sweep again with an empty --out to be sure",
         );
     }

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use crate::input_warnings;
 use indicatif::{ProgressBar, ProgressStyle};
 use redrill::internal::Shard;
 use redrill::internal::{Tuner, Watch, file_name};
@@ -107,7 +108,7 @@ fn write_page(
     file: &str,
     view: &View<'_>,
 ) -> Result<(), String> {
-    let page = brief_report(brief, result, &view.command, file);
+    let page = brief_report(brief, result, &input_warnings::all(), &view.command, file);
     files::write_text(&view.folder.join("report.html"), &page)?;
     files::write_chart(&result.chart(Theme::LIGHT), view.folder)
 }

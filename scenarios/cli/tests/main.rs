@@ -14,6 +14,7 @@ mod kubernetes;
 mod passwords;
 mod sessions;
 mod unknown;
+mod whole_pages;
 
 #[allow(dead_code, reason = "the slow tests use the rest")]
 mod support;

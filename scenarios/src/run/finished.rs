@@ -33,7 +33,7 @@ impl FinishedRun<'_> {
     /// The report of this run as an HTML page; `None` if the run was aborted.
     #[must_use]
     pub fn report(&self) -> Option<String> {
-        self.report_at(None)
+        self.report_with(&[], None)
     }
 }
 
@@ -41,8 +41,8 @@ impl FinishedRun<'_> {
 #[doc(hidden)]
 impl FinishedRun<'_> {
     /// With a time of the drill, the page opens at that.
-    pub fn report_at(&self, opens_ms: Option<u32>) -> Option<String> {
-        Some(html::report(&self.report_data()?, opens_ms))
+    pub fn report_with(&self, input_warnings: &[String], opens_ms: Option<u32>) -> Option<String> {
+        Some(html::report(&self.report_data()?, input_warnings, opens_ms))
     }
 
     /// What its report contains; `None` if the run was aborted.

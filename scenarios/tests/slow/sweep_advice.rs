@@ -56,7 +56,7 @@ fn swept_drill(drill: &str, set: &str, objectives: &[&str]) -> SweepResult {
 #[track_caller]
 fn assert_says(swept: &SweepResult, said: &[&str], not_said: &[&str]) {
     let terminal = table::render_advice(swept, false);
-    let page = sweep_report(swept, &[], "").replace("&lt;", "<");
+    let page = sweep_report(swept, &[], &[], "").replace("&lt;", "<");
     for text in [&terminal, &page] {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         for words in said {

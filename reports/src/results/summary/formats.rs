@@ -6,7 +6,7 @@ use rustc_hash::FxHashMap;
 
 use super::failures::value_in;
 use super::{Asker, DrillOutcome, Failure, Issue, Summary};
-use crate::document::Document;
+use crate::document::{Document, Section};
 use crate::results::expectations::EvaluatedExpectation;
 use crate::text::counted;
 use crate::text::escape::markdown;
@@ -99,6 +99,12 @@ impl Summary {
     /// The results in Markdown, for example for the summary page of GitHub Actions.
     #[must_use]
     pub fn markdown(&self) -> String {
+        self.markdown_with(&[])
+    }
+
+    /// The same with what the command has said about its input.
+    #[must_use]
+    pub fn markdown_with(&self, input_warnings: &[String]) -> String {
         let assessment = self.assessment();
         let result = match self.outcome {
             DrillOutcome::Pass => &assessment
@@ -112,7 +118,8 @@ impl Summary {
         let question = self.question.iter();
         paragraphs.extend(question.map(|question| format!("> {}", markdown(question))));
         let answer = self.answer(Asker::default());
-        let mut sections = answer.sections();
+        let mut sections = vec![Section::about_input(input_warnings)];
+        sections.extend(answer.sections());
         sections.extend(self.repair().map(|repair| repair.section(None, true)));
         sections.push(answer.verdict_section());
         paragraphs.extend([

@@ -10,7 +10,13 @@ use crate::views::charts::Charted;
 
 /// `command` reproduces the result, and `file` has its runs.
 #[must_use]
-pub fn brief_report(brief: &Brief, charted: Charted<'_>, command: &str, file: &str) -> String {
+pub fn brief_report(
+    brief: &Brief,
+    charted: Charted<'_>,
+    input_warnings: &[String],
+    command: &str,
+    file: &str,
+) -> String {
     let variants = charted
         .variants()
         .map(|(class, chart)| (class, vec![chart]));
@@ -31,6 +37,7 @@ pub fn brief_report(brief: &Brief, charted: Charted<'_>, command: &str, file: &s
                 (super::header::plain(&brief.name, None))
                 main {
                     (super::lead::headline(verdict, class, &brief.headline, &basis))
+                    (super::about_input(input_warnings))
                     (figure(&variants, 0))
                     (brief.below_headline().html())
                     @if !brief.details.is_empty() { h2 { "Details" } (brief.details().html()) }

@@ -41,6 +41,7 @@ use maud::{DOCTYPE, Html, html};
 use redrill_sim::checkers::Findings;
 use redrill_sim::trace::Trace;
 
+use crate::document::{Document, Section};
 use crate::drawing::model::Model;
 use crate::results::expectations::EvaluatedExpectation;
 use crate::results::measures::Measures;
@@ -122,7 +123,7 @@ fn page(title: &str, styles: &str, body: &Html) -> String {
 
 /// Creates the report of a run as an HTML document. With `opens_ms`, the page opens at this time of the drill.
 #[must_use]
-pub fn report(run: &RunReport<'_>, opens_ms: Option<u32>) -> String {
+pub fn report(run: &RunReport<'_>, input_warnings: &[String], opens_ms: Option<u32>) -> String {
     let model = Model::new(run.trace, run.findings, run.measures);
     let assessment = run.assessment();
     let answer = assessment.answer(Asker::default());
@@ -135,6 +136,7 @@ pub fn report(run: &RunReport<'_>, opens_ms: Option<u32>) -> String {
         (header::of_run(&model.header.drill, model.header.question.as_deref()))
         main {
             (lead::headline_of_runs(&answer, &html! { "This is a simulation of " (model.header.nodes_in_words()) "." }))
+            (about_input(input_warnings))
             (opening(&why))
             (lead::of_runs(&assessment, &answer, &timeline::facts(&model)))
             (sections::command(run.command))
@@ -162,6 +164,10 @@ pub fn report(run: &RunReport<'_>, opens_ms: Option<u32>) -> String {
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; \
                       script-src 'unsafe-inline'; img-src data:; base-uri 'none'; \
                       form-action 'none'";
+
+fn about_input(warnings: &[String]) -> Html {
+    Document::new([Section::about_input(warnings)]).html()
+}
 
 fn opening(why: &Html) -> Html {
     html! {

@@ -30,6 +30,7 @@ pub struct RunsReport<'a> {
     pub summary: &'a Summary,
     /// The worst seed; `None` if no run could be measured.
     pub worst: Option<&'a RunReport<'a>>,
+    pub input_warnings: &'a [String],
     /// The command that reproduces all runs.
     pub command: &'a str,
 }
@@ -58,6 +59,7 @@ pub fn runs_report(report: &RunsReport<'_>) -> String {
         (super::header::of_run(&summary.drill, summary.question.as_deref()))
         main {
             (super::lead::headline_of_runs(&answer, &basis(report)))
+            (super::about_input(report.input_warnings))
             @match &worst {
                 Some((.., why)) => (opening(why)),
                 None => (Document::new(answer.why()).html()),

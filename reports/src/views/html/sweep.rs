@@ -16,7 +16,12 @@ pub(super) const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; 
 
 /// Creates the report as an HTML document. `command` reproduces the sweep.
 #[must_use]
-pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str) -> String {
+pub fn sweep_report(
+    sweep: &Sweep,
+    references: &[ReferencePoint],
+    input_warnings: &[String],
+    command: &str,
+) -> String {
     let data = &sweep.data;
     let [advice, details] = advice_and_details(sweep);
     let variants = [
@@ -40,6 +45,7 @@ pub fn sweep_report(sweep: &Sweep, references: &[ReferencePoint], command: &str)
                 (super::header::plain(&data.drill, data.question.as_deref()))
                 main {
                     (headline(sweep, lead.is_alarm))
+                    (super::about_input(input_warnings))
                     @if !variants[0].1.is_empty() { (figure(&variants, 0)) }
                     div.lead { (Document::new([answer_section(sweep, &lead, true)]).html()) }
                     p.facts { (parameters(sweep)) }
@@ -149,7 +155,7 @@ mod tests {
         let mut sweep = trade_off_of(20);
         sweep.data.drill = "</title><script>alert(1)</script>".into();
         sweep.data.axes[0].values[0].text = "<img src=http://x>".into();
-        let page = sweep_report(&sweep, &references(), COMMAND);
+        let page = sweep_report(&sweep, &references(), &[], COMMAND);
         let document = Html::parse_document(&page);
         for element in document.select(&Selector::parse("*").expect("it is one")) {
             let name = element.value().name();
@@ -168,7 +174,7 @@ mod tests {
 
     #[test]
     fn advice_and_notes_come_before_charts_and_tables() {
-        let page = sweep_report(&trade_off_of(40), &references(), COMMAND);
+        let page = sweep_report(&trade_off_of(40), &references(), &[], COMMAND);
         let document = Html::parse_document(&page);
         let first = texts(&document, ".answer:first-child .headline");
         assert!(first[0].len() < 80, "{first:?}");
@@ -189,7 +195,7 @@ mod tests {
     fn the_page_of_a_sweep_without_objectives_says_what_it_rests_on() {
         let mut data = trade_off_of(12).data;
         data.goals.clear();
-        let page = sweep_report(&Sweep::new(data), &[], COMMAND);
+        let page = sweep_report(&Sweep::new(data), &[], &[], COMMAND);
         let lead = texts(&Html::parse_document(&page), ".lead").concat();
         assert!(lead.contains("This is a simulation"), "{lead}");
     }
@@ -197,7 +203,7 @@ mod tests {
     #[test]
     fn every_chart_exists_in_light_and_dark_for_wide_and_narrow_pages() {
         for sweep in [trade_off_of(12), over_two_axes()] {
-            let page = sweep_report(&sweep, &[], COMMAND);
+            let page = sweep_report(&sweep, &[], &[], COMMAND);
             let document = Html::parse_document(&page);
             let count = charts(&sweep, &[], Theme::LIGHT).len();
             for variant in ["light.wide", "dark.wide", "light.narrow", "dark.narrow"] {

@@ -34,7 +34,7 @@ fn repeated_by(trace: &Trace, command: &str) -> String {
         expectations: &evaluate(&expectations, &[&measures]),
         command,
     };
-    report(&run, None)
+    report(&run, &[], None)
 }
 
 fn texts(document: &Html, selector: &str) -> Vec<String> {
@@ -221,6 +221,7 @@ fn made_of_runs(seeds: &[u64]) -> String {
     runs_report(&RunsReport {
         summary: &summary,
         worst: Some(&worst),
+        input_warnings: &[],
         command: COMMAND,
     })
 }

@@ -166,7 +166,7 @@ pub(super) fn report(drill: &Drill, seed: u64, at_ms: Option<u32>) -> Result<Str
     );
     let report = OnceLock::new();
     let done = drill.simulate_watched(seed, Depth::Cause, &|_| true, &|run| {
-        _ = report.set(FinishedRun { command, ..*run }.report_at(at_ms))
+        _ = report.set(FinishedRun { command, ..*run }.report_with(&[], at_ms))
     });
     done.map_err(|error| error.to_string())?;
     report

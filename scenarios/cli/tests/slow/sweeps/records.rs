@@ -143,7 +143,7 @@ fn a_calm_hour_is_too_short_for_an_objective_about_a_day() {
     let record = &json!(swept)["advice"]["record"];
     assert_eq!(record["justifies"], json!([false, false]));
     assert_eq!((record["needed_ms"].as_f64().unwrap() / 3.6e6).ceil(), 89.0);
-    let page = sweep_report(&swept, &[], "");
+    let page = sweep_report(&swept, &[], &[], "");
     assert!(page.contains(sentences[0]) && !page.contains("recommended"));
 }
 

@@ -1,0 +1,45 @@
+//! Warnings about the input of a command. They go to standard error before the runs begin, and each page and each Markdown
+//! file of the command repeats them.
+
+use std::sync::{Mutex, PoisonError};
+
+use redrill::internal::Diagnostic;
+use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
+use redrill_sim::words::list;
+
+use crate::output;
+
+static GIVEN: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Each is a sentence, or several.
+pub(crate) fn all() -> Vec<String> {
+    GIVEN.lock().unwrap_or_else(PoisonError::into_inner).clone()
+}
+
+/// `label` stands before it in the terminal, such as `warning`.
+pub(crate) fn give(label: &str, text: &str) {
+    output::message(&wrapped(&format!("{label}: {text}"), TERMINAL_WIDTH));
+    remember(text);
+}
+
+/// The terminal shows each with its place in the file.
+pub(crate) fn of_drill(warnings: &[Diagnostic], assumptions: &[String]) {
+    output::warnings(warnings);
+    for warning in warnings {
+        remember(warning.message());
+    }
+    if !assumptions.is_empty() {
+        let text = format!(
+            "the drill has unknown values. Its runs assume that {}. `redrill rehearse` tries the other cases too.",
+            list(assumptions)
+        );
+        give("note", &text);
+    }
+}
+
+fn remember(text: &str) {
+    let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
+    if !given.iter().any(|earlier| earlier == text) {
+        given.push(text.to_owned());
+    }
+}
