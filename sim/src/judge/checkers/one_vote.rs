@@ -274,6 +274,22 @@ mod tests {
     }
 
     #[test]
+    fn a_saved_vote_binds_after_a_restart_although_nobody_counted_it() {
+        let mut log = Log::formed();
+        log.at(6000).agree_on_failure("m1");
+        log.later(700).asks("r1", "m1", 4);
+        log.later(1).votes("m2", "r1", "m1", 4);
+        log.later(10).crash("m2", CrashKind::Kill);
+        let whole = StateLoad::Whole {
+            current_epoch: 4,
+            last_vote_epoch: 4,
+        };
+        log.later(10).start("m2", whole);
+        log.later(10).votes("m2", "r3", "m3", 4);
+        assert_breaks(&ends(&mut log), Invariant::V1, "with a restart in between");
+    }
+
+    #[test]
     fn a_voter_that_forgot_a_counted_vote_is_flagged_when_it_starts() {
         let mut log = voted();
         log.later(10).crash("m2", CrashKind::Kill);
