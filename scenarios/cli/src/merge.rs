@@ -141,7 +141,7 @@ fn merge_sweeps(arguments: &MergeArguments, parts: Vec<SweepData>) -> Result<Exi
 fn merge_hunts(arguments: &MergeArguments, parts: Vec<HuntReport>) -> Result<Exit, Exit> {
     if !parts.windows(2).all(|it| it[0].has_same_servers(&it[1])) {
         return Err(Exit::Usage.because(
-            "these parts searched in different servers or programs; merge only those of one build",
+            "these parts searched in different servers or programs; merge only those of one build, and of one release of redrill",
         ));
     }
     let mut whole = HuntReport::default();

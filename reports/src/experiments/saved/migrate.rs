@@ -15,7 +15,7 @@ use serde::de::Error as _;
 use serde_json::{Error, Map, Value};
 
 use crate::experiments::search::SearchData;
-use crate::experiments::sweep;
+use crate::experiments::{sweep, tuning};
 use crate::results::measures::{OutageReason, ShardOutage};
 use crate::results::summary::{self, without_client_commands};
 use crate::text::rough_time;
@@ -39,6 +39,11 @@ pub(super) fn sweep(sweep: &mut Value) -> Result<(), Error> {
         sweep.entry("has_weather").or_insert(saw_weather.into());
     }
     Ok(())
+}
+
+/// Its later fields have defaults.
+pub(super) fn tuning(tuning: &mut Value) {
+    set_version(tuning, tuning::SCHEMA_VERSION);
 }
 
 /// Up to 0.9, the command that repeats a point had the text of `--client`.

@@ -79,8 +79,9 @@ pub fn search(file: Value) -> Result<search::SearchData, BadResults> {
 ///
 /// # Errors
 /// [`BadResults`] if it is something else.
-pub fn tuning(file: Value) -> Result<tuning::TuningData, BadResults> {
+pub fn tuning(mut file: Value) -> Result<tuning::TuningData, BadResults> {
     check_version(&file, tuning::SCHEMA_VERSION)?;
+    migrate::tuning(&mut file);
     serde_json::from_value(file).map_err(BadResults::Malformed)
 }
 

@@ -569,6 +569,20 @@ fn a_tuning_and_a_search_get_no_runs_of_another_simulation() {
     }
 }
 
+/// Parts are merged only if their versions are the same.
+#[test]
+fn an_old_tuning_gets_the_new_version_when_it_is_read() {
+    let folder = saved_by("52fb1f63");
+    let done = run(&folder, "merge tuning --out all");
+    assert_eq!(json(&folder, "tuning/tuning.json")["schema_version"], 1);
+    assert_eq!(
+        json(&folder, "all/tuning.json")["schema_version"],
+        2,
+        "{}",
+        done.err
+    );
+}
+
 #[test]
 fn the_commands_in_a_tuning_still_run() {
     let folder = saved_by("52fb1f63");
