@@ -73,7 +73,7 @@ pub(super) const fn seed_of_drill(number: u64) -> u64 {
 
 impl ProgramHunt {
     #[must_use]
-    pub fn new(mut drill: Drill) -> Self {
+    pub fn new(drill: Drill) -> Self {
         let (mut base, scenario) = (drill.keys(), drill.scenario());
         // The other limits fit only the steps of the drill.
         let limits = base.get("expect").and_then(limits_of_repeats);
@@ -86,8 +86,6 @@ impl ProgramHunt {
             base.entry("duration").or_insert(DURATION.into());
         }
         base.insert("program".into(), placed_programs(scenario));
-        // Most of its drills leave a problem, and nobody reads their repairs.
-        drill.add_repair = None;
         Self { drill, base }
     }
 
@@ -134,7 +132,9 @@ impl ProgramHunt {
         watch: impl Fn(&Trace) -> T + Sync,
     ) -> Result<(RunSummary, T), String> {
         let drill = self.drill_of(case, Path::new("drill.toml"));
-        let drill = drill.map_err(|invalid| format!("the drill is invalid: {invalid}"))?;
+        let mut drill = drill.map_err(|invalid| format!("the drill is invalid: {invalid}"))?;
+        // Most drills of a hunt leave a problem. Only the page of a failure shows a repair.
+        drill.add_repair = None;
         let seen = OnceLock::new();
         let runs = drill.run_again(&[case.seed], |run| {
             seen.get_or_init(|| run.trace.map(&watch).unwrap_or_default());
