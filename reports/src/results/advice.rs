@@ -12,6 +12,8 @@ use crate::results::summary::command_line;
 const HOW_TO_RUN: &str = "With a password, set REDISCLI_AUTH. Paste all lines at once: they stop by themselves if a \
                               command is refused or a wait takes too long.";
 
+pub(crate) const WITH_CHECKS: &str = "The commands with their checks, for a shell";
+
 /// A change that has been tried in the simulation.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -88,25 +90,24 @@ impl Advice {
             let how = Block::paragraph(format!(
                 "The same repair, to paste into a shell. {HOW_TO_RUN}"
             ));
-            blocks.push(Block::Indented(self.folded_commands(vec![how, lines])));
+            blocks.push(Block::Indented(
+                self.folded_commands(WITH_CHECKS, vec![how, lines]),
+            ));
         }
         Section::new("Repair", blocks)
     }
 
-    pub(crate) fn commands_block(&self) -> Block {
+    pub(crate) fn commands_block(&self, title: &'static str) -> Block {
         let lines = (!self.commands.is_empty()).then(|| Block::Code(self.commands.join("\n")));
-        Block::Indented(self.folded_commands(lines.into_iter().collect()))
+        Block::Indented(self.folded_commands(title, lines.into_iter().collect()))
     }
 
     /// Without `changes`, only the commands say what is done, so they stay in sight.
-    fn folded_commands(&self, blocks: Vec<Block>) -> Vec<Block> {
+    fn folded_commands(&self, title: &'static str, blocks: Vec<Block>) -> Vec<Block> {
         if self.changes.is_empty() {
             return blocks;
         }
-        vec![Block::Folded(
-            "The commands with their checks, for a shell",
-            blocks,
-        )]
+        vec![Block::Folded(title, blocks)]
     }
 
     /// The commands are indented, so that no text in them can end their block.

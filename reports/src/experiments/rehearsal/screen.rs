@@ -5,6 +5,7 @@ use super::table::{addresses, overview, table};
 use super::{Plan, Rehearsal};
 use crate::diagnostics::{NextStep, Sentence, Severity, codes, sentence};
 use crate::document::{Block, Screen, Section};
+use crate::results::advice::WITH_CHECKS;
 use crate::results::expectations::ExpectationOutcome;
 
 /// The screen has the plan once, in its order. So the steps of a diagnostic only point to its changes.
@@ -126,7 +127,7 @@ impl Rehearsal {
                 when: Some(emergency.when.clone()),
                 ..emergency.advice.next_step(emergency.file.as_deref())
             };
-            let commands = has_commands.then(|| emergency.advice.commands_block());
+            let commands = has_commands.then(|| emergency.advice.commands_block(WITH_CHECKS));
             [step.block(true)].into_iter().chain(commands)
         });
         Section::new("On the day", emergencies)

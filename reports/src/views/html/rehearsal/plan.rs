@@ -33,6 +33,6 @@ fn change(advice: &Advice, risk: Option<&Risk>) -> Section {
         [step]
             .into_iter()
             .chain(windows)
-            .chain([advice.commands_block()]),
+            .chain([advice.commands_block("The commands, without the first checks of plan.sh")]),
     )
 }
