@@ -107,10 +107,8 @@ impl Section {
     }
 
     /// What the command has printed about its input before the runs.
-    pub(crate) fn about_input(warnings: &[String]) -> Self {
-        let cautions = warnings
-            .iter()
-            .map(|text| Block::Caution(crate::text::capitalized(text).into()));
+    pub fn about_input(warnings: &[String]) -> Self {
+        let cautions = warnings.iter().map(|text| Block::Caution(text.into()));
         Self::untitled(cautions)
     }
 

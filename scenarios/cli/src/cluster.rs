@@ -125,19 +125,19 @@ pub(crate) fn is_list_of_nodes(text: &str) -> bool {
 fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let import = Import::read(source, "imported")?;
     let diagnosis = &import.examined.diagnosis;
-    if diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial {
+    let has_screen =
+        diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial;
+    if has_screen {
         ViewArguments::default().report(&import.screen(Path::new(REPAIR_FOLDER)));
-    } else {
-        let all = diagnosis.warnings.iter();
-        for warning in all.filter(|found| found.severity == Severity::Warning) {
-            let (label, title) = (
-                format!("warning[{}]", warning.code),
-                warning.title.shown(&diagnosis.real_names),
-            );
-            input_warnings::give(
-                &label,
-                &format!("{title}. `redrill check` says more about this cluster."),
-            );
+    }
+    let all = diagnosis.outage.iter().chain(&diagnosis.warnings);
+    for warning in all.filter(|found| found.severity <= Severity::Warning) {
+        let title = warning.title.shown(&diagnosis.real_names);
+        let text = format!("{title}. `redrill check` says more about this cluster.");
+        if has_screen {
+            input_warnings::remember(&text);
+        } else {
+            input_warnings::give(&format!("warning[{}]", warning.code), &text);
         }
     }
     import.check_start()?;

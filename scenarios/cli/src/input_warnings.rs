@@ -1,8 +1,9 @@
-//! Warnings about the input of a command. They go to standard error before the runs begin, and each page and each Markdown
-//! file of the command repeats them.
+//! Warnings about the input of a command. They go to standard error before the runs begin, and the page or the Markdown of its
+//! result repeats them.
 
 use std::sync::{Mutex, PoisonError};
 
+use redrill::Drill;
 use redrill::internal::Diagnostic;
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill_sim::words::list;
@@ -26,18 +27,30 @@ pub(crate) fn give(label: &str, text: &str) {
 pub(crate) fn of_drill(warnings: &[Diagnostic], assumptions: &[String]) {
     output::warnings(warnings);
     for warning in warnings {
-        remember(warning.message());
+        remember(&warning.sentences());
     }
-    if !assumptions.is_empty() {
-        let text = format!(
-            "the drill has unknown values. Its runs assume that {}. `redrill rehearse` tries the other cases too.",
-            list(assumptions)
-        );
+    if let Some(text) = assumed(assumptions) {
         give("note", &text);
     }
 }
 
-fn remember(text: &str) {
+/// For the lab, whose drill changes while the command runs.
+pub(crate) fn only_of(drill: &Drill) -> Vec<String> {
+    let warnings = drill.warnings().iter().map(Diagnostic::sentences);
+    warnings.chain(assumed(&drill.assumptions())).collect()
+}
+
+fn assumed(assumptions: &[String]) -> Option<String> {
+    (!assumptions.is_empty()).then(|| {
+        format!(
+            "the drill has unknown values. Its runs assume that {}. `redrill rehearse` tries the other cases too.",
+            list(assumptions)
+        )
+    })
+}
+
+/// For one that the terminal has shown in another form.
+pub(crate) fn remember(text: &str) {
     let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
     if !given.iter().any(|earlier| earlier == text) {
         given.push(text.to_owned());

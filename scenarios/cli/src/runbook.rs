@@ -9,6 +9,7 @@ use super::kubernetes::{self, KubernetesArguments};
 use super::{Exit, files, output};
 use crate::cluster::ClusterArguments;
 use crate::exit::OrExit;
+use crate::input_warnings;
 use crate::sweep::Seeds;
 
 /// Write a drill as a runbook in Markdown, for a rehearsal on real servers.
@@ -64,7 +65,8 @@ impl PredictionArguments {
 
 pub(crate) fn runbook(arguments: &RunbookArguments) -> Result<Exit, Exit> {
     let drill = arguments.prediction.read(&arguments.drill)?;
-    let text = redrill_operate::runbook::write(&drill).or_exit(Exit::NothingRan)?;
+    let text = redrill_operate::runbook::write(&drill, &input_warnings::all())
+        .or_exit(Exit::NothingRan)?;
     match &arguments.out {
         Some(file) => files::write_named(file, &text).or_exit(Exit::Usage)?,
         None => output::result(&text),

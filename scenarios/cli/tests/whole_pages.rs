@@ -115,6 +115,31 @@ fn of_each_command_that_imports_a_cluster() {
 }
 
 #[test]
+fn a_warning_about_the_drill_keeps_its_line_and_its_help() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(
+        folder.path().join("ms.toml"),
+        format!("config.cluster-node-timeout = 15\n{RESTART}"),
+    )
+    .unwrap();
+    redrill(
+        folder.path(),
+        &["run", "ms.toml", "--out", "out", "--markdown", "run.md"],
+    );
+    redrill(
+        folder.path(),
+        &["runbook", "ms.toml", "--seeds", "1", "--out", "runbook.md"],
+    );
+    for file in ["out/report.html", "run.md", "runbook.md"] {
+        let text = fs::read_to_string(folder.path().join(file)).unwrap();
+        assert!(
+            text.contains("Line 1 of the drill: 15 ms?") && text.contains("write 15000"),
+            "{file}"
+        );
+    }
+}
+
+#[test]
 fn of_a_rehearsal() {
     assert_page_has_warnings(
         "rehearse cluster-nodes.txt --seeds 1 --set config.cluster-node-timeout=1000",

@@ -240,6 +240,18 @@ impl Diagnostic {
         Some(1 + before.iter().filter(|byte| **byte == b'\n').count())
     }
 
+    /// For a page: all that it says, without the text of the drill, which can have passwords.
+    #[must_use]
+    pub fn sentences(&self) -> String {
+        let line = self
+            .line()
+            .map(|line| format!("Line {line} of the drill: "));
+        let marks = self.labels.iter().map(|label| &label.text);
+        let more = marks.filter(|text| !text.is_empty()).chain(&self.help);
+        let more: String = more.map(|text| format!(" ({text})")).collect();
+        format!("{}{}{more}.", line.unwrap_or_default(), self.message)
+    }
+
     /// The way out.
     #[must_use]
     pub fn hint(&self) -> Option<&str> {

@@ -4,6 +4,7 @@ use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use crate::input_warnings;
 use redrill::internal::{Depth, replace_passwords};
 use redrill::{Drill, FinishedRun};
 use redrill_reports::html::{LiveRun, Observed};
@@ -164,9 +165,9 @@ pub(super) fn report(drill: &Drill, seed: u64, at_ms: Option<u32>) -> Result<Str
         "# Save this as shared.toml, and run: {}\n{keys}",
         shared.repeat(seed)
     );
-    let report = OnceLock::new();
+    let (report, warnings) = (OnceLock::new(), input_warnings::only_of(drill));
     let done = drill.simulate_watched(seed, Depth::Cause, &|_| true, &|run| {
-        _ = report.set(FinishedRun { command, ..*run }.report_with(&[], at_ms))
+        _ = report.set(FinishedRun { command, ..*run }.report_with(&warnings, at_ms))
     });
     done.map_err(|error| error.to_string())?;
     report

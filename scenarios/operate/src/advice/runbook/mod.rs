@@ -16,6 +16,7 @@ use std::sync::OnceLock;
 
 use redrill::internal::Runner;
 use redrill::{Drill, RunDrillError};
+use redrill_reports::document::{Document, Section};
 use redrill_reports::escape::markdown;
 use redrill_reports::lead::Spread;
 use redrill_reports::measures::Measures;
@@ -46,7 +47,7 @@ struct Moment {
 }
 
 /// A drill as instructions for people, in Markdown. It runs all seeds, and sends nothing to any real server.
-pub fn write(drill: &Drill) -> Result<String, RunDrillError> {
+pub fn write(drill: &Drill, input_warnings: &[String]) -> Result<String, RunDrillError> {
     let (seeds, jobs) = drill.seeds_and_jobs()?;
     let layout = &drill.layout(&[]).map_err(RunError::Threads)?;
     let (seeds, invocation) = (&seeds[..], &drill.invocation_for_people());
@@ -74,7 +75,9 @@ pub fn write(drill: &Drill) -> Result<String, RunDrillError> {
     shell.take_commands_of(&scenario);
     let ways_out = course.ways_out();
     let parts = [
-        head(&scenario, &trials, &runs, warning.as_deref()) + &left_out(seeds.len() - trials.len()),
+        head(&scenario, &trials, &runs, warning.as_deref())
+            + &left_out(seeds.len() - trials.len())
+            + &about_input(input_warnings),
         before(layout, &shell),
         steps(
             &course,
@@ -88,6 +91,13 @@ pub fn write(drill: &Drill) -> Result<String, RunDrillError> {
         afterwards(invocation),
     ];
     Ok(parts.join("\n"))
+}
+
+fn about_input(warnings: &[String]) -> String {
+    match Document::new([Section::about_input(warnings)]).markdown() {
+        none if none.is_empty() => none,
+        cautions => format!("\n{cautions}\n"),
+    }
 }
 
 fn left_out(runs: usize) -> String {
