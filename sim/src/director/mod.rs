@@ -795,11 +795,11 @@ impl Director<'_> {
         self.recorder.borrow_mut().record(now_us, event);
     }
 
-    /// Records that a step did not run.
     fn name(&self, node: NodeNumber) -> Sentence {
         Sentence::node(self.node(node))
     }
 
+    /// Records that a step did not run.
     fn missed(&self, now_us: u64, step: u16, why: impl Into<Sentence>) {
         let optional = self.is_optional(step);
         self.record(

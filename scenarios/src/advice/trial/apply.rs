@@ -100,10 +100,7 @@ impl Application {
     /// # Errors
     /// Why the change has not worked.
     pub fn result(&self, trials: &[Trial]) -> Result<Applied, Sentence> {
-        let seen = trials
-            .iter()
-            .map(|trial| worked(trial))
-            .collect::<Result<Vec<_>, _>>()?;
+        let seen = trials.iter().map(worked).collect::<Result<Vec<_>, _>>()?;
         let each = seen
             .iter()
             .map(|it| self.after(it))
@@ -193,7 +190,7 @@ fn with_patches(mut layout: Layout, change: &Change) -> Result<Layout, String> {
 fn worked(trial: &Trial) -> Result<&Seen, Sentence> {
     let seen = trial.seen.as_ref().ok_or("its run did not finish")?;
     let broken = trial.summary.violations.first();
-    let broken = broken.map(|rule| sentence!("invariant {} broke", rule.code.label()));
+    let broken = broken.map(|rule| sentence!("an invariant broke: {}", rule.words));
     let is_down = !unwritable(&seen.at_end, &seen.nodes).is_empty();
     let down = is_down.then(|| "some slots took no writes after it".into());
     broken

@@ -228,12 +228,12 @@ impl Sweep {
     }
 }
 
-/// The axes of `[sweep]` and of the command line. For the same path the command line wins.
 pub(super) fn assumptions(base: &ParsedDrill, is_varied: impl Fn(&Unknown) -> bool) -> Vec<String> {
     let fixed = base.unknowns.iter().filter(|unknown| !is_varied(unknown));
     fixed.map(Unknown::assumption).collect()
 }
 
+/// The axes of `[sweep]` and of the command line. For the same path the command line wins.
 fn axes(base: &ParsedDrill, arguments: &Arguments) -> Result<Vec<Axis>, InvalidDrill> {
     let fixed = |axis: &Axis| {
         let mut fixed = arguments.fixed.iter();

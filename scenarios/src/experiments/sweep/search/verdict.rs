@@ -21,7 +21,8 @@ pub(super) enum Limits {
 }
 
 impl Limits {
-    /// A part of the digest in saved searches, so it must not change. The text of a limit has its subject.
+    /// A part of the digest in saved searches, so it must not change, nor may the names of these enums' cases. The text of
+    /// a limit has its subject.
     pub(super) fn identity(&self) -> String {
         let Self::Given(limits) = self else {
             return "OfDrill".to_owned();
