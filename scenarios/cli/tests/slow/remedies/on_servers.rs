@@ -19,6 +19,8 @@ const KEYS: usize = 300;
 /// Nodes 0 to 2 are masters, and node 3 is the replica of node 0.
 const NODES: usize = 4;
 
+const LEAST_AGE: Duration = Duration::from_secs(5);
+
 const REPAIR: &str = "out/repair-1.sh";
 const REMEDY: &str = "out/remedy-1.sh";
 
@@ -46,6 +48,7 @@ impl Cluster {
             running: BTreeMap::new(),
         };
         (0..NODES).for_each(|node| cluster.launch(node));
+        let launched = Instant::now();
         for (node, slots) in ["0 5460", "5461 10922", "10923 16383"].iter().enumerate() {
             cluster.send(node, &format!("CLUSTER ADDSLOTSRANGE {slots}"));
             cluster.send(node, &format!("CLUSTER SET-CONFIG-EPOCH {}", node + 1));
@@ -61,6 +64,8 @@ impl Cluster {
         (0..NODES).for_each(|node| cluster.until(node, "CLUSTER INFO", "cluster_state:ok"));
         (0..NODES).for_each(|node| cluster.until(node, "CLUSTER NODES", "slave"));
         cluster.write(0..KEYS);
+        // Uptime is in whole seconds. So in a younger cluster, all nodes may have started after the one that a test kills.
+        std::thread::sleep(LEAST_AGE.saturating_sub(launched.elapsed()));
         cluster
     }
 
