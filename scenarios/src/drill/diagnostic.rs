@@ -247,8 +247,10 @@ impl Diagnostic {
             .line()
             .map(|line| format!("Line {line} of the drill: "));
         let marks = self.labels.iter().map(|label| &label.text);
-        let more = marks.filter(|text| !text.is_empty()).chain(&self.help);
-        let more: String = more.map(|text| format!(" ({text})")).collect();
+        let more: String = marks
+            .chain(&self.help)
+            .map(|text| format!(" ({text})"))
+            .collect();
         format!("{}{}{more}.", line.unwrap_or_default(), self.message)
     }
 

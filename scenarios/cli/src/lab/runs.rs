@@ -4,7 +4,6 @@ use std::cell::Cell;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use crate::input_warnings;
 use redrill::internal::{Depth, replace_passwords};
 use redrill::{Drill, FinishedRun};
 use redrill_reports::html::{LiveRun, Observed};
@@ -13,6 +12,7 @@ use redrill_sim::panics;
 use serde_json::json;
 
 use super::state::{Lab, RunId, Shown, State, Variant};
+use crate::input_warnings;
 
 /// Each variant runs with the seeds below this.
 pub(super) const SEEDS: u64 = 20;

@@ -94,10 +94,11 @@ pub fn write(drill: &Drill, input_warnings: &[String]) -> Result<String, RunDril
 }
 
 fn about_input(warnings: &[String]) -> String {
-    match Document::new([Section::about_input(warnings)]).markdown() {
-        none if none.is_empty() => none,
-        cautions => format!("\n{cautions}\n"),
+    if warnings.is_empty() {
+        return String::new();
     }
+    let cautions = Document::new([Section::about_input(warnings)]).markdown();
+    format!("\n{cautions}\n")
 }
 
 fn left_out(runs: usize) -> String {
