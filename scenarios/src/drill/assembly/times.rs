@@ -109,10 +109,11 @@ pub(super) fn drop_limits_of_own_cluster(
     });
     if !dropped.is_empty() {
         let message = "some limits describe the drill's own cluster, and are not checked";
-        diagnostics.add(
-            Draft::warning(message, span, "here")
-                .help(format!("not checked: {}", dropped.join(", "))),
-        );
+        diagnostics.add(Draft::warning(
+            message,
+            span,
+            format!("not checked: {}", dropped.join(", ")),
+        ));
     }
 }
 
