@@ -308,12 +308,20 @@ fn is_true(run: &Run, claim: &Claim<'_>, outage: &Outage) -> bool {
             let own = followers(run, outage)
                 .filter(|other| shards.is_empty() || shards.contains(&other.shard.as_str()));
             let own: Vec<&Outage> = own.collect();
-            longest.contains(greatest(own.iter().map(|other| other.lasted_ms)))
-                && own.iter().any(|other| shortest.contains(other.lasted_ms))
-                && shards
-                    .iter()
-                    .all(|shard| own.iter().any(|other| other.shard == *shard))
-                || shards.len() >= 4
+            let fits = |own: &[&Outage]| {
+                longest.contains(greatest(own.iter().map(|other| other.lasted_ms)))
+                    && own.iter().any(|other| shortest.contains(other.lasted_ms))
+                    && shards
+                        .iter()
+                        .all(|shard| own.iter().any(|other| other.shard == *shard))
+            };
+            // One that began a few µs earlier can belong to another outage.
+            let later: Vec<&Outage> = own
+                .iter()
+                .copied()
+                .filter(|other| other.from_ms >= outage.from_ms)
+                .collect();
+            fits(&own) || fits(&later) || shards.len() >= 4
         }
     }
 }
