@@ -276,13 +276,28 @@ impl Elections {
                 node,
                 master,
                 master_id,
-                how,
+                how: model.cause_of_promotion(node, how),
                 epoch,
                 slots: slots.collect(),
                 out_of_reach: nodes.clients_cut_from(model, node),
             });
             self.version = None;
         }
+    }
+
+    pub(crate) fn cause_of_promotion(
+        &self,
+        winner: NodeNumber,
+        at_us: u64,
+    ) -> Option<FailoverKind> {
+        let first = self
+            .promotions
+            .partition_point(|promotion| promotion.at_us < at_us);
+        let mut then = self.promotions[first..]
+            .iter()
+            .take_while(|promotion| promotion.at_us == at_us);
+        then.find(|promotion| promotion.node == winner)
+            .map(|promotion| promotion.how)
     }
 
     pub(super) fn update_quorum(&mut self, model: &ClusterModel<'_>) {

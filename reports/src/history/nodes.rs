@@ -8,7 +8,7 @@ use redrill_sim::checkers::ClusterModel;
 use redrill_sim::contact::Pair;
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::succession::Settings;
-use redrill_sim::trace::{Event, FaultKind, NodeNumber, ProcessChange, Record};
+use redrill_sim::trace::{Event, FaultKind, NodeNumber, Record};
 
 use super::Announcements;
 use super::faults::{Fault, Faults};
@@ -42,8 +42,6 @@ pub(super) struct Node {
     /// Its master while it cannot reach that one, with the fault behind that.
     pub(super) detached: Changes<Option<(NodeNumber, Option<Fault>)>>,
     pub(super) settings: Changes<Settings>,
-    /// The settings of its next start.
-    saved_settings: Settings,
     /// The step that last set each directive.
     pub(super) set_by: LiteMap<String, Fault>,
     absences: Vec<Absence>,
@@ -72,7 +70,6 @@ impl Nodes {
             }),
             detached: Changes::default(),
             settings: Changes::new(node.settings),
-            saved_settings: node.settings,
             set_by: LiteMap::new(),
             absences: Vec::new(),
         });
@@ -162,12 +159,7 @@ impl Nodes {
             ..
         } = event
         {
-            self.configure(*node, command, record.at_us);
-        } else if let Event::Process { node, change } = event
-            && *change == ProcessChange::Started
-            && let Some(node) = self.all.get_mut(usize::from(*node))
-        {
-            node.settings.set(record.at_us, node.saved_settings);
+            self.configure(*node, command);
         } else if let Event::DiskErased { node } = event {
             self.displace(*node);
         } else if let Event::AddressChanged { node, address } = event {
@@ -177,31 +169,20 @@ impl Nodes {
         }
     }
 
-    fn configure(&mut self, number: NodeNumber, command: &str, at_us: u64) {
+    fn configure(&mut self, number: NodeNumber, command: &str) {
         let step = self.faults.on(number, |kind| kind == FaultKind::Run);
         let Some(node) = self.all.get_mut(usize::from(number)) else {
             return;
         };
         let command = command.to_ascii_lowercase().replace(['"', '\''], "");
-        let settings = node.settings.at(at_us);
-        match command.split_whitespace().collect::<Vec<_>>()[..] {
-            ["config", "set", ref directives @ ..] => {
-                let pairs = directives
-                    .as_chunks()
-                    .0
-                    .iter()
-                    .map(|&[name, value]| (name, value));
-                self.announcements.configure(number, pairs.clone());
-                node.set_by.extend(
-                    pairs
-                        .clone()
-                        .filter_map(|(name, _)| Some((name.to_owned(), step?))),
-                );
-                node.settings.set(at_us, settings.with(pairs));
-                self.version = None;
-            }
-            ["config", "rewrite"] => node.saved_settings = settings,
-            _ => {}
+        let words: Vec<&str> = command.split_whitespace().collect();
+        if let ["config", "set", directives @ ..] = &words[..] {
+            let (pairs, _) = directives.as_chunks();
+            let pairs = pairs.iter().map(|&[name, value]| (name, value));
+            self.announcements.configure(number, pairs.clone());
+            node.set_by
+                .extend(pairs.filter_map(|(name, _)| Some((name.to_owned(), step?))));
+            self.version = None;
         }
     }
 
@@ -217,7 +198,7 @@ impl Nodes {
         let version = model.connectivity.version();
         if self.version.replace(version) != Some(version) {
             self.changed.extend(model.nodes().map(|(node, _)| node));
-            self.update_timeout(model);
+            self.update_settings(model);
         }
         let changed = std::mem::take(&mut self.changed);
         for &node in &changed {
@@ -241,11 +222,14 @@ impl Nodes {
         changed
     }
 
-    fn update_timeout(&mut self, model: &ClusterModel<'_>) {
+    fn update_settings(&mut self, model: &ClusterModel<'_>) {
+        for (own, (_, now)) in self.all.iter_mut().zip(model.nodes()) {
+            own.settings.set(model.now_us(), now.settings);
+        }
         let masters = model.nodes().filter(|(node, now)| now.view.votes(*node));
-        let settings = masters.map(|(node, _)| &self.all[usize::from(node)].settings);
-        let timeouts = settings.map(|settings| settings.at(model.now_us()).node_timeout_us);
-        let mut timeouts: Vec<u64> = timeouts.collect();
+        let mut timeouts: Vec<u64> = masters
+            .map(|(_, now)| now.settings.node_timeout_us)
+            .collect();
         timeouts.sort_unstable();
         if let Some(median_us) = timeouts.get(timeouts.len().saturating_sub(1) / 2) {
             self.timeout_us.set(model.now_us(), *median_us);

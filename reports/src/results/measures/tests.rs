@@ -84,6 +84,7 @@ fn a_manual_failover_has_its_own_write_gap() {
     };
     for (at_us, fact) in [
         (asked_us, Fact::ManualFailoverAccepted { how }),
+        (asked_us + 1, Fact::ManualFailoverReady),
         (served_us, won),
     ] {
         let event = Event::Node { node: m2, fact };

@@ -264,7 +264,7 @@ fn note(fact: &Fact, name: &dyn Fn(NodeId) -> String) -> Option<String> {
     {
         let how = match how {
             FailoverKind::Automatic => "its master failed",
-            FailoverKind::Manual => "CLUSTER FAILOVER",
+            FailoverKind::Manual => "during CLUSTER FAILOVER",
             FailoverKind::Force => "CLUSTER FAILOVER FORCE",
             FailoverKind::Takeover => "CLUSTER FAILOVER TAKEOVER",
         };

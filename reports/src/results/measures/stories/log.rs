@@ -124,19 +124,18 @@ impl<'a> Log<'a> {
     }
 
     pub(super) fn promotion(&self, winner: NodeNumber, at_us: u64) -> Option<Moment> {
-        let mut own = self
-            .landmarks(winner)
-            .filter(|(_, record)| record.at_us == at_us);
-        own.find_map(|(index, record)| {
-            let Event::Node {
-                fact: Fact::ElectionWon { how, .. },
-                ..
-            } = record.event
-            else {
-                return None;
-            };
-            Some(self.of_master(index, Kind::Promotion, winner, MasterFact::Promoted(how)))
-        })
+        let how = self.history.elections.cause_of_promotion(winner, at_us)?;
+        let (index, _) = self.landmarks(winner).find(|(_, record)| {
+            record.at_us == at_us
+                && matches!(
+                    record.event,
+                    Event::Node {
+                        fact: Fact::ElectionWon { .. },
+                        ..
+                    }
+                )
+        })?;
+        Some(self.of_master(index, Kind::Promotion, winner, MasterFact::Promoted(how)))
     }
 
     /// The first start of a process in a span.

@@ -15,8 +15,8 @@ use std::collections::BTreeMap;
 
 use indexmap::IndexMap;
 use redrill_node::{
-    Config, EpochChange, Fact, KnownNode, NodeId, RoleChange, SlotChange, SlotRange, StateReason,
-    WriteRefusals,
+    Config, EpochChange, Fact, FailoverKind, KnownNode, NodeId, RoleChange, SlotChange, SlotRange,
+    StateReason, WriteRefusals,
 };
 use rustc_hash::FxBuildHasher;
 
@@ -65,6 +65,10 @@ pub struct NodeModel {
     pub started_us: u64,
     /// Its settings now.
     pub settings: Settings,
+    /// Those of its next start.
+    saved_settings: Settings,
+    /// Whether it has caught up with its paused master since the last `CLUSTER FAILOVER`.
+    has_caught_up: bool,
     /// How often the process has started.
     pub starts: u32,
     /// Whether the node still has the role with which it started.
@@ -138,6 +142,8 @@ impl<'t> ClusterModel<'t> {
                 process: Process::Unknown,
                 started_us: 0,
                 settings: model.settings.with(pairs(&info.config)),
+                saved_settings: model.settings.with(pairs(&info.config)),
+                has_caught_up: false,
                 starts: 0,
                 role_unchanged_since_start: true,
                 replica_of: info.replica_of,
@@ -377,6 +383,7 @@ impl<'t> ClusterModel<'t> {
             ProcessChange::Started => {
                 model.started_us = at_us;
                 model.starts += 1;
+                model.settings = model.saved_settings;
                 model.role_unchanged_since_start = true;
                 model.state_ok = false;
                 model.state_since_us = at_us;
@@ -468,6 +475,10 @@ impl<'t> ClusterModel<'t> {
                 if !restored {
                     self.apply_table(node, &[], at_us);
                 }
+            }
+            Fact::ManualFailoverReady => self.nodes[index].has_caught_up = true,
+            Fact::ManualFailoverAccepted { .. } | Fact::ManualFailoverTimedOut => {
+                self.nodes[index].has_caught_up = false;
             }
             Fact::KnownNodes { nodes } => self.apply_table(node, nodes, at_us),
             Fact::Role { replica_of, why } => self.apply_role(node, *replica_of, *why, at_us),
@@ -573,20 +584,35 @@ impl<'t> ClusterModel<'t> {
         }
     }
 
-    /// `CONFIG SET DIRECTIVE VALUE ...`.
+    /// `CONFIG SET DIRECTIVE VALUE ...`, and the changes of `redis.conf`.
     fn apply_setting(&mut self, node: NodeNumber, command: &str) {
-        let words: Vec<&str> = command.split_whitespace().collect();
-        let [config, set, directives @ ..] = &words[..] else {
+        let Some(node) = self.nodes.get_mut(usize::from(node)) else {
             return;
         };
-        if config.eq_ignore_ascii_case("config")
-            && set.eq_ignore_ascii_case("set")
-            && let Some(node) = self.nodes.get_mut(usize::from(node))
-        {
-            let (pairs, _) = directives.as_chunks::<2>();
-            node.settings = node
-                .settings
-                .with(pairs.iter().map(|[name, value]| (*name, *value)));
+        let command = command.to_ascii_lowercase().replace(['"', '\''], "");
+        match command.split_whitespace().collect::<Vec<_>>()[..] {
+            ["config", "set", ref directives @ ..] => {
+                let (pairs, _) = directives.as_chunks();
+                let pairs = pairs.iter().map(|&[name, value]| (name, value));
+                node.settings = node.settings.with(pairs);
+            }
+            ["config", "rewrite"] => node.saved_settings = node.settings,
+            ["edit", "redis.conf:", name, value] => {
+                node.saved_settings = node.saved_settings.with([(name, value)]);
+            }
+            _ => {}
+        }
+    }
+
+    /// What has really led to a promotion that the node reports as `how`. If its master never answers a `CLUSTER FAILOVER`,
+    /// the replica wins an ordinary election while the request is still open.
+    #[must_use]
+    pub fn cause_of_promotion(&self, node: NodeNumber, how: FailoverKind) -> FailoverKind {
+        let has_caught_up = self.node(node).is_some_and(|now| now.has_caught_up);
+        if how == FailoverKind::Manual && !has_caught_up {
+            FailoverKind::Automatic
+        } else {
+            how
         }
     }
 

@@ -30,8 +30,6 @@ pub(in crate::judge::checkers) struct TurningPoints {
     pub(super) timed_out: Vec<(NodeNumber, u64)>,
     /// Replicas that could not read the snapshot of their master, and when, µs.
     refused: Vec<(NodeNumber, u64)>,
-    /// Replicas that have caught up with their paused master in a manual failover.
-    caught_up: Vec<NodeNumber>,
     /// Whether a fault delays messages or moves clocks, so that the age of a replica's data is unknown.
     pub(super) ages_are_unknown: bool,
 }
@@ -185,21 +183,11 @@ impl TurningPoints {
                 master: cluster.number(*master),
                 at_us,
                 index,
-                // The master may fail during a manual failover. Then the replica wins an automatic one.
-                how: match self.caught_up.contains(&node) {
-                    false if *how == FailoverKind::Manual => FailoverKind::Automatic,
-                    _ => *how,
-                },
+                how: cluster.cause_of_promotion(node, *how),
                 epoch: *epoch,
                 lost_master_us: now.and_then(|now| now.master_link_lost_us),
             });
-            self.caught_up.retain(|other| *other != node);
-        } else if matches!(fact, Fact::ManualFailoverReady) {
-            self.caught_up.push(node);
-        } else if matches!(fact, Fact::ManualFailoverAccepted { .. }) {
-            self.caught_up.retain(|other| *other != node);
         } else if matches!(fact, Fact::ManualFailoverTimedOut) {
-            self.caught_up.retain(|other| *other != node);
             self.timed_out.push((node, at_us));
         } else if let Fact::Flushed { .. } | Fact::DirtySlotsDeleted { .. } = fact {
             // A node that starts with an append-only file executes an old `FLUSHALL` again.
