@@ -134,6 +134,12 @@ impl<'a> NodeView<'a> {
         self.node.data.replication.is_refused()
     }
 
+    /// Whether it has data of `DEBUG COLD-DATA`.
+    #[must_use]
+    pub const fn has_cold_data(&self) -> bool {
+        self.node.data.store.cold_bytes > 0
+    }
+
     /// Whether it has evicted a key since it started, or since `CONFIG RESETSTAT`.
     #[must_use]
     pub fn has_evicted(&self) -> bool {

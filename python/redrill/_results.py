@@ -95,12 +95,18 @@ class Result:
             why = (
                 f"the number of lost writes is unknown: {self.lost_writes_unknown} (max_lost_writes=None accepts that)"
             )
-        elif self.summary["outcome"] != "pass":
+        elif self.summary["outcome"] != "pass" and not self._only_exceeds_default_loss(max_lost_writes):
             why = f"the drill did not pass: {self.summary['outcome']}"
         else:
             return None
         where = f"; see {self.report}" if self.report.is_file() else ""
         return f"{why}{where}\n\n{self.details}"
+
+    def _only_exceeds_default_loss(self, max_lost_writes: int | None) -> bool:
+        """The limit of the test replaces that default. But no number of writes allows the loss of `[data]`."""
+        loss = self.summary["runs"][0].get("unexpected_loss")
+        is_allowed = loss is not None and (max_lost_writes is None or loss["extent"] != "old-data")
+        return is_allowed and len(self.summary["failures"]) == 1
 
     @property
     def details(self) -> str:

@@ -109,7 +109,8 @@ def _marked(test: pytest.Item) -> tuple[str | Path | None, int | None, dict[str,
             return file, max_lost_writes, options
     # The limit of the test replaces that of a library drill, so that the report has the verdict of the test.
     limits = [] if max_lost_writes is None else [f"max <= {max_lost_writes}"]
-    options["overrides"] = {"expect.lost-acked-writes": limits, **(options.get("overrides") or {})}
+    loss = ["any"] if max_lost_writes is None else []
+    options["overrides"] = {"expect.lost-acked-writes": limits, "expect.loss": loss, **(options.get("overrides") or {})}
     return name, max_lost_writes, options
 
 

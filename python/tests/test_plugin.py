@@ -57,6 +57,25 @@ def test_a_failed_test_does_not_pass_in_its_output_or_its_report(pytester: pytes
     assert json.loads(summary.read_text())["outcome"] == "expectation-missed"
 
 
+RUNS_ITS_OWN_STEP = """
+import pytest
+
+@pytest.mark.drill("own.toml", manual=True, speed=10, max_lost_writes=None)
+def test_failover(drill):
+    drill.step(crash="m2")
+    drill.wait_for_failover()
+"""
+
+
+def test_a_limit_of_the_user_counts_although_no_step_of_its_drill_has_run(pytester: pytest.Pytester) -> None:
+    keys = "config.cluster-node-timeout = 2000\nexpect.failover-time = 'max < 1s'\nstep = [{ at = '1s', crash = 'm1' }]"
+    pytester.makefile(".toml", own=keys)
+    pytester.makepyfile(RUNS_ITS_OWN_STEP)
+    result = pytester.runpytest()
+    result.assert_outcomes(failed=1)
+    assert "failover-time max < 1s" in result.stdout.str()
+
+
 @pytest.mark.drill("kill-master", manual=True)
 def test_a_test_of_latency_alone_passes(drill: Cluster) -> None:
     drill.step(degrade={"between": ["clients", "all"], "delay": "20ms"})

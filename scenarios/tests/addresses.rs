@@ -87,11 +87,7 @@ fn clients_of_a_service_and_the_audit_find_nodes_that_have_all_moved_twice() {
 fn the_result_says_so_only_if_clients_stay_with_old_addresses() {
     let steps = moves("r1 r2 r3 m1 m2 m3");
     let lost = summary(&drill(14, &[&steps]));
-    assert!(
-        lost.assessment()
-            .headline()
-            .ends_with("clients did not find all nodes")
-    );
+    assert_eq!(lost.runs[0].caveats[0].kind.word(), "lost-clients");
     let first = &lost.explanations[0];
     assert!(
         first.contains("until the run ended") && first.contains("old address"),

@@ -10,10 +10,12 @@
 
 mod addresses;
 mod calm_runs;
+mod caveats;
 mod connections;
 mod false_alarms;
 mod language;
 mod limits;
+mod losses;
 mod measures;
 mod operators;
 mod other_clusters;

@@ -67,7 +67,8 @@ fn a_bar_that_is_sent_to_a_frozen_replica_comes_before_its_election() {
 #[test]
 fn a_setting_survives_a_restart_only_after_config_rewrite() {
     let restarts = |rewrites: bool| {
-        let drill = Drill::parse("config.cluster-node-timeout = 2000").unwrap();
+        let drill =
+            Drill::parse("config.cluster-node-timeout = 2000\nexpect.loss = 'any'").unwrap();
         drill.script(move |cluster| {
             cluster.command("m1", "SET orders 1")?;
             cluster.command("m1", "CONFIG SET appendonly yes")?;

@@ -105,29 +105,62 @@ fn times_and_limits_follow_the_node_timeout() {
 }
 
 #[test]
-fn a_limit_of_the_user_for_harm_stays_or_is_named_in_a_warning() {
-    for measure in Measure::ALL
-        .iter()
-        .filter(|measure| **measure != Measure::Failovers)
-    {
-        let is_time = measure.unit() == Unit::Time;
-        let [written, followed] = if is_time { ["10s", "20s"] } else { ["1"; 2] };
-        let name = measure.name();
+fn another_cluster_changes_no_limit_and_no_time_of_the_user() {
+    for measure in Measure::ALL {
+        let bound = if measure.unit() == Unit::Time {
+            "10s"
+        } else {
+            "1"
+        };
         let text = format!(
-            "cluster.masters = 3\nconfig.cluster-node-timeout = 5000\nexpect.{name} = 'max <= {written}'"
+            "cluster.masters = 3\nconfig.cluster-node-timeout = 5000\nexpect.{} = ['max <= {bound}', 'min >= {bound}']\n\
+             step = [{{ at = '7s', crash = 'm1' }}]",
+            measure.name()
         );
-        let drill = on(OTHER, Drill::parse(&text).unwrap()).unwrap();
+        let written = Drill::parse(&text).unwrap();
+        let moved = on(OTHER, Drill::parse(&text).unwrap()).unwrap();
+        assert_eq!(moved.scenario().config.cluster_node_timeout_ms, 10_000);
         assert_eq!(
-            drill.scenario().expectations[0].text,
-            format!("{name} max <= {followed}")
-        );
-        assert_eq!(
-            warnings(&drill).contains("this limit follows"),
-            is_time,
-            "{name}"
+            (limits(&moved), steps(&moved)),
+            (limits(&written), steps(&written))
         );
     }
-    assert!(!warnings(&library_on(OTHER, "az-loss")).contains("this limit follows"));
+}
+
+/// A drill that names [`OTHER`] in its file.
+fn joined(keys: &str) -> Result<Drill, InvalidDrill> {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("drill.toml");
+    std::fs::write(folder.path().join("other.toml"), OTHER).unwrap();
+    std::fs::write(&file, format!("on-cluster = 'other.toml'\n{keys}")).unwrap();
+    Drill::from_file(file)
+}
+
+#[test]
+fn on_cluster_keeps_the_keys_of_both_files() {
+    let drill = joined("config.maxmemory = '2mb'\nconfig.cluster-node-timeout = '10000'\nsupervisor.kind = 'statefulset'").unwrap();
+    let scenario = drill.scenario();
+    assert_eq!(scenario.config.maxmemory_bytes, 2 << 20);
+    assert_eq!(scenario.config.cluster_node_timeout_ms, 10_000);
+    assert_eq!(scenario.deployment.supervisors.len(), 1);
+    assert_eq!(scenario.cluster.nodes.len(), 12);
+}
+
+#[test]
+fn on_cluster_refuses_a_key_with_two_values_by_its_name() {
+    for (name, value) in [
+        ("engine", "'redis-7.0'"),
+        ("cluster.masters", "3"),
+        ("config.cluster-node-timeout", "5000"),
+    ] {
+        let error = joined(&format!("{name} = {value}"))
+            .unwrap_err()
+            .to_string();
+        assert!(
+            error.contains(&format!("another value for `{name}`")),
+            "{error}"
+        );
+    }
 }
 
 #[test]

@@ -40,7 +40,8 @@ fn a_restart_loses_writes_only_without_save_points() {
         lost(drill(RESTART).world(WorldKind::Turmoil).seeds(0..1)),
         0.0
     );
-    assert!(lost(drill(RESTART).set("config.save=''").unwrap()) > 1000.0);
+    let unsaved = drill(&format!("[expect]\nloss = 'any'\n{RESTART}")).set("config.save=''");
+    assert!(lost(unsaved.unwrap()) > 1000.0);
 }
 
 #[test]

@@ -151,13 +151,15 @@ fn the_result_names_work_on_data_that_took_no_time() {
         (RESHARD.to_owned(), "a real reshard takes longer"),
     ] {
         for world in WorldKind::ALL {
-            let assumed = judged(&log(&drill(data, &[&step]), *world)).assumed;
+            let assumed = judged(&log(&drill(data, &[&step]), *world))
+                .notes()
+                .to_vec();
             assert!(
                 matches!(&assumed[..], [only] if only.contains(said)),
                 "{step}: {assumed:?}"
             );
         }
-        assert!(result("duration = '3s'", &[&step]).assumed.is_empty());
+        assert!(result("duration = '3s'", &[&step]).notes().is_empty());
     }
     for action in [
         "run = 'FLUSHALL ASYNC'",
@@ -165,7 +167,7 @@ fn the_result_names_work_on_data_that_took_no_time() {
         "run = 'DBSIZE'",
     ] {
         assert!(
-            result(data, &[&on_m1(action)]).assumed.is_empty(),
+            result(data, &[&on_m1(action)]).notes().is_empty(),
             "{action}"
         );
     }

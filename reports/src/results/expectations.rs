@@ -288,6 +288,7 @@ mod tests {
             comparison,
             bound,
             subject: Default::default(),
+            author: Default::default(),
             text: "it".into(),
             line: 3,
         }

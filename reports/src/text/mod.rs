@@ -5,11 +5,15 @@ pub mod junit;
 pub mod table;
 
 use console::Style;
-use redrill_sim::scenario::Unit;
+use redrill_sim::scenario::{ALL_DATA_MS, Unit};
 use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 
 /// Maximum width of text that is not adapted to the size of the terminal.
 pub const TERMINAL_WIDTH: usize = 80;
+
+/// A time that only the loss of a whole shard reaches, also as one among all values of a mean.
+const ALL_DATA_FROM_MS: f64 = ALL_DATA_MS / 1e7;
+const ALL_DATA: &str = "all";
 
 /// Wraps a line between words. Continuation lines have the same indentation as the first line. ANSI
 /// colour codes do not count towards the width.
@@ -104,6 +108,7 @@ pub fn gap(ms: f64) -> String {
 #[must_use]
 pub fn time(ms: f64) -> String {
     match ms.abs() {
+        ALL_DATA_FROM_MS.. => ALL_DATA.to_owned(),
         long if long >= 1000.0 => format!("{:.2} s", ms / 1000.0),
         short if short >= 10.0 => format!("{ms:.0} ms"),
         _ => format!("{ms:.1} ms"),
@@ -114,6 +119,7 @@ pub fn time(ms: f64) -> String {
 #[must_use]
 pub fn rough_time(ms: f64) -> String {
     match ms {
+        ALL_DATA_FROM_MS.. => ALL_DATA.to_owned(),
         long if long >= 99_950.0 => format!("{:.0} s", ms / 1000.0),
         long if long >= 9995.0 => format!("{:.1} s", ms / 1000.0),
         _ => time(ms),
@@ -126,6 +132,7 @@ pub fn short_time(ms: f64) -> String {
     match ms {
         ..95.0 => format!("{} ms", ms.round().max(1.0)),
         ..9950.0 => format!("{:.1} s", ms / 1000.0),
+        ALL_DATA_FROM_MS.. => ALL_DATA.to_owned(),
         _ => format!("{:.0} s", ms / 1000.0),
     }
 }

@@ -30,7 +30,7 @@ pub(crate) struct CheckArguments {
     /// The drills: files, or names from `redrill drills`. HOST:PORT, or a list such as the output of CLUSTER NODES, is
     /// imported first; - reads one from standard input.
     #[arg(id = "source", required = true, value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drills: Vec<PathBuf>,
+    pub(crate) drills: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The server version whose failover rules the nodes follow. Overrides the drill.

@@ -5,13 +5,19 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::exit::OrExit;
+use redrill::drill::is_of_cluster;
+use redrill::drill::stand_ins::replace_passwords;
 use redrill::internal::DeploymentFile;
+use redrill::{Drill, InvalidDrill};
 use redrill_node::ServerVersion;
 use redrill_operate::import::{ImportError, RealCluster};
+use redrill_operate::{RefusedConfig, replace_config};
 use redrill_reports::diagnostics::Severity;
+use redrill_sim::scenario::Expectation;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::import::{AccessArguments, Import, SourceArguments, Target};
+use crate::import::{AccessArguments, Import, SourceArguments, Target, configuration};
 use crate::input_warnings;
 use crate::output::ViewArguments;
 use crate::scripts::REPAIR_FOLDER;
@@ -19,11 +25,11 @@ use crate::{Exit, files, output};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct ClusterArguments {
-    /// Take the nodes, zones and settings from this cluster: HOST:PORT, a file with its list of nodes, or a drill. Step
-    /// times and limits are scaled to its node-timeout.
+    /// Take the nodes, zones and settings from this cluster: HOST:PORT, a file with its list of nodes, or a drill. Only
+    /// a drill of the library scales its times and limits to that node-timeout.
     #[arg(id = "cluster", long, value_name = "CLUSTER")]
     pub(crate) file: Option<PathBuf>,
-    /// The settings of a real cluster: a redis.conf, or the output of CONFIG GET. Give it once for each file.
+    /// The settings of the nodes, in place of those of a drill: a redis.conf, or the output of CONFIG GET. Give it once for each file.
     #[arg(long, value_name = "redis.conf")]
     pub(crate) config: Vec<PathBuf>,
     #[command(flatten)]
@@ -35,6 +41,10 @@ pub(crate) struct Wanted<'c> {
     pub(crate) arguments: &'c mut ClusterArguments,
     /// The command's argument that can be a cluster too.
     pub(crate) own: Option<&'c mut PathBuf>,
+    /// The command's drill, if that cannot be a cluster.
+    pub(crate) drill: Option<&'c Path>,
+    /// Whether the command takes `--cluster` beside its own argument.
+    pub(crate) takes_both: bool,
     /// The command's folder.
     pub(crate) out: Option<&'c Path>,
     /// The server version, if it is a single one. It decides which directives of `--config` exist.
@@ -48,25 +58,25 @@ impl<'c> Wanted<'c> {
         Self {
             arguments,
             own: None,
+            drill: None,
+            takes_both: true,
             out: None,
             engine: None,
             reads_config_itself: false,
         }
     }
 
-    /// Replaces addresses and lists of nodes by drills.
-    pub(crate) fn import(self) -> Result<(), Exit> {
+    /// Replaces addresses and lists of nodes by drills, which have the settings of `--config`.
+    pub(crate) fn import(mut self) -> Result<(), Exit> {
         let ClusterArguments {
             file,
             config,
             access,
         } = self.arguments;
-        let given = file.iter_mut().chain(self.own);
+        let given = file.iter_mut().chain(self.own.as_deref_mut());
         let real = Vec::from_iter(given.filter(|given| is_real(given)));
         if real.is_empty() && !config.is_empty() && !self.reads_config_itself {
-            return Err(Exit::Usage.because(
-                "--config is for a list of nodes or an address. A drill has its settings in its file",
-            ));
+            return self.add_config();
         }
         for given in real {
             let source = SourceArguments::of(given, access).with_settings(config, self.engine);
@@ -74,6 +84,62 @@ impl<'c> Wanted<'c> {
         }
         Ok(())
     }
+
+    /// The drill that gives the cluster gets a copy with the settings of `--config`, which then takes its place.
+    fn add_config(self) -> Result<(), Exit> {
+        let ClusterArguments { file, config, .. } = self.arguments;
+        let Some(drill) = file
+            .as_deref()
+            .or(self.own.as_deref().map(PathBuf::as_path))
+            .or(self.drill)
+        else {
+            return Err(
+                Exit::Usage.because("--config needs one drill, a list of nodes or an address")
+            );
+        };
+        let is_whole = file.is_none() && !self.takes_both;
+        let copy = with_config(drill, config, self.engine, is_whole, self.out)?;
+        match self.own.filter(|_| is_whole) {
+            Some(own) => *own = copy,
+            None => *file = Some(copy),
+        }
+        Ok(())
+    }
+}
+
+/// Writes the cluster of a drill, or the whole drill, with the settings of these files.
+pub(crate) fn with_config(
+    drill: &Path,
+    config: &[PathBuf],
+    engine: Option<ServerVersion>,
+    is_whole: bool,
+    out: Option<&Path>,
+) -> Result<PathBuf, Exit> {
+    let drill = Drill::from_file(drill)?;
+    let mut keys = drill.keys();
+    // In a copy, the limits of the library would become those of the user.
+    let has_own_limits = drill
+        .scenario()
+        .expectations
+        .iter()
+        .all(Expectation::is_of_user);
+    keys.retain(|key, _| {
+        is_of_cluster(key) || key == "workload" || is_whole && (key != "expect" || has_own_limits)
+    });
+    keys.insert("name".to_owned(), drill.scenario().name.as_str().into());
+    let files = config
+        .iter()
+        .map(|path| Ok((path.display().to_string(), configuration(path)?)));
+    let files: Vec<_> = files.collect::<Result<_, InvalidDrill>>()?;
+    let warnings = replace_config(&mut keys, &files, engine).map_err(|refused| match refused {
+        RefusedConfig::Invalid(invalid) => invalid.into(),
+        RefusedConfig::Typo(..) | RefusedConfig::NoLogin => Exit::InvalidDrill.because(refused),
+    })?;
+    for warning in warnings {
+        input_warnings::give("warning", &warning);
+    }
+    replace_passwords(&mut keys);
+    keep(&keys.to_string(), out).or_exit(Exit::Usage)
 }
 
 /// For the commands whose first argument must have steps. Others take a cluster there.

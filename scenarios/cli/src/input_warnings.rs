@@ -1,10 +1,11 @@
 //! Warnings about the input of a command. They go to standard error before the runs begin, and the page or the Markdown of its
 //! result repeats them.
 
+use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use redrill::Drill;
-use redrill::internal::Diagnostic;
+use redrill::internal::{Diagnostic, read_text};
 use redrill_reports::text::{TERMINAL_WIDTH, wrapped};
 use redrill_sim::words::list;
 
@@ -31,6 +32,19 @@ pub(crate) fn of_drill(warnings: &[Diagnostic], assumptions: &[String]) {
     }
     if let Some(text) = assumed(assumptions) {
         give("note", &text);
+    }
+}
+
+/// For a command that runs its own faults on the cluster of this file. `advice` says how to give it limits.
+pub(crate) fn of_unused_limits(file: &Path, advice: &str) {
+    // A pipe can be read only once.
+    let text = file.is_file().then(|| read_text(file).ok()).flatten();
+    let keys = text.and_then(|text| text.parse::<toml::Table>().ok());
+    if keys.is_some_and(|keys| keys.contains_key("expect")) {
+        give(
+            "note",
+            &format!("[expect] is for the steps of the drill, so it is not applied. {advice}"),
+        );
     }
 }
 

@@ -186,15 +186,18 @@ fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
         Command::Run(run) => Wanted {
             out: run.out.as_deref(),
             engine: run.engine,
+            drill: Some(&run.drill),
             ..Wanted::of(&mut run.cluster)
         },
         Command::Serve(serve) => Wanted {
             out: serve.out.as_deref(),
             engine: serve.engine,
+            drill: Some(&serve.drill),
             ..Wanted::of(&mut serve.cluster)
         },
         Command::Sweep(sweep) => Wanted {
             out: sweep.out.as_deref(),
+            drill: Some(&sweep.drill),
             engine: sweep.engine.as_deref().and_then(ServerVersion::from_name),
             ..Wanted::of(&mut sweep.cluster)
         },
@@ -202,9 +205,17 @@ fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
             reads_config_itself: check.reads_config(),
             out: Some(&check.out),
             engine: check.engine,
+            drill: check
+                .drills
+                .first()
+                .filter(|_| check.drills.len() == 1)
+                .map(|drill| drill.as_path()),
             ..Wanted::of(&mut check.cluster)
         },
-        Command::Runbook(runbook) => Wanted::of(&mut runbook.prediction.cluster),
+        Command::Runbook(runbook) => Wanted {
+            drill: Some(&runbook.drill),
+            ..Wanted::of(&mut runbook.prediction.cluster)
+        },
         Command::Incident(incident) => Wanted {
             reads_config_itself: true,
             out: incident.out.as_deref(),
@@ -214,6 +225,7 @@ fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
             own: tune.drill.as_mut(),
             out: tune.out.as_deref(),
             engine: tune.engine,
+            takes_both: false,
             ..Wanted::of(&mut tune.cluster)
         },
         Command::Upgrade(upgrade) => Wanted {
@@ -228,10 +240,39 @@ fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
     })
 }
 
+/// The argument of a command that uses only the cluster of a drill, and what replaces its limits.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the others run the steps of a drill, or take none"
+)]
+fn drill_without_steps(command: &Command) -> Option<(&Path, &'static str)> {
+    let (drill, advice) = match command {
+        Command::Rehearse(rehearse) => (
+            &rehearse.source.source,
+            "A rehearsal takes its limits from --expect.",
+        ),
+        Command::Tune(tune) => (
+            &tune.drill,
+            "A tuning takes its limits from --pause and --resume-within.",
+        ),
+        Command::Hunt(hunt) if hunt.client.is_empty() => {
+            (&hunt.drill, "A hunt checks the invariants.")
+        }
+        _ => return None,
+    };
+    Some((drill.as_deref()?, advice))
+}
+
 /// An error has been printed already.
 fn execute(mut command: Command) -> Result<Exit, Exit> {
     if let Command::Run(run) = &command {
         run.remove_old_junit();
+    }
+    if let Some((drill, advice)) = drill_without_steps(&command) {
+        input_warnings::of_unused_limits(drill, advice);
+    }
+    if let Command::Rehearse(rehearse) = &mut command {
+        rehearse.source.add_config_to_drill(&rehearse.out)?;
     }
     if let Some(cluster) = wanted_cluster(&mut command) {
         cluster.import()?;

@@ -17,7 +17,6 @@ use redrill_reports::html::rehearsal_report;
 use redrill_reports::rehearsal::Rehearsal;
 use redrill_reports::rehearsal::limits::Limit;
 use redrill_reports::summary::command_line;
-use redrill_sim::scenario::Measure;
 use redrill_sim::scenario::passwords::shown_override;
 
 use super::import::{Import, SourceArguments};
@@ -38,7 +37,7 @@ const IMPORTED: &str = "cluster.toml";
 #[derive(Debug, clap::Args)]
 pub(crate) struct RehearseArguments {
     #[command(flatten)]
-    source: SourceArguments,
+    pub(crate) source: SourceArguments,
     /// Nodes that share a host although their IP addresses differ: rack-1=m1,r2. Takes the patterns of --zone.
     #[arg(long, value_name = "NAME=NODES")]
     host: Vec<ZoneRule>,
@@ -64,7 +63,7 @@ pub(crate) struct RehearseArguments {
         default_value = "redrill-out/rehearsal",
         value_name = "DIR"
     )]
-    out: PathBuf,
+    pub(crate) out: PathBuf,
     /// The format of the results on standard output.
     #[arg(long, value_enum, default_value_t = RehearsalFormat::Human)]
     format: RehearsalFormat,
@@ -182,11 +181,6 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
     let mut changes = kubernetes::overrides(pods.as_ref(), &file, &arguments.set, false)?;
     changes.extend(source.and_then(|_| arguments.source.access_override()));
     let cluster = Drill::from_file_on(&file, &changes, servers)?;
-    if arguments.require.is_empty() && source.is_some() && limits_outage_or_loss(&cluster) {
-        output::message(
-            "note: [expect] is for the steps of the drill. Give the limits of a rehearsal with --expect",
-        );
-    }
     let style = ProgressStyle::with_template("{spinner} {pos} runs, {elapsed}  {msg}");
     let bar = ProgressBar::no_length()
         .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
@@ -234,16 +228,6 @@ fn run(arguments: &RehearseArguments) -> Result<(Finished, Option<Import>), Exit
         None => join(found),
     };
     Ok((finished, import))
-}
-
-fn limits_outage_or_loss(drill: &Drill) -> bool {
-    let mut limits = drill.scenario().expectations.iter();
-    limits.any(|limit| {
-        matches!(
-            limit.measure,
-            Measure::CoverageGap | Measure::WriteGap | Measure::LostAckedWrites
-        )
-    })
 }
 
 /// An override of `[config]` does not reach the nodes that have a value of their own.

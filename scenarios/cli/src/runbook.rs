@@ -21,7 +21,7 @@ use crate::sweep::Seeds;
 pub(crate) struct RunbookArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    drill: PathBuf,
+    pub(crate) drill: PathBuf,
     #[command(flatten)]
     pub(crate) prediction: PredictionArguments,
     /// The file to write. By default the runbook is printed.

@@ -30,7 +30,7 @@ use crate::servers::ServerArguments;
 /// Run a drill with many configurations and recommend one of them, or find where it begins to fail.
 ///
 /// Every configuration runs the same seeds and meets the same faults. Finished runs are saved at
-/// once to runs.ndjson, so the same command continues an interrupted sweep. At the end the folder
+/// once to runs.ndjson, so the same command continues an interrupted sweep, unless it has a --client. At the end the folder
 /// contains sweep.json (all results), runs.csv (one row per run), report.html (works offline) and
 /// the charts. With --find, the results are in search.json.
 #[derive(Debug, clap::Args)]
@@ -310,12 +310,6 @@ fn run(
             grouped(done),
             folder.display()
         ));
-        if sweep.has_programs() {
-            output::message(
-                "redrill notices a change of your program only in the files that its command names. \
-                 After any other change, sweep with an empty --out",
-            );
-        }
     }
     let simulations: BTreeSet<u32> = finished.values().filter_map(|it| it.simulation).collect();
     if simulations.len() > 1 {
@@ -509,6 +503,9 @@ fn report_incomplete(
     let (done, all) = (grouped(seeds), grouped(sweep.seed_count()));
     let shown = folder.display();
     output::message(&match missing {
+        Missing::Interrupted | Missing::InterruptedBetween if sweep.has_programs() => format!(
+            "interrupted: every configuration has finished {done} of {all} seeds. A sweep with a program cannot be continued"
+        ),
         Missing::Interrupted => format!(
             "interrupted: every configuration has finished {done} of {all} seeds. All finished \
              runs are in {shown}. To continue, run the same command again"

@@ -124,6 +124,9 @@ fn clients_that_fail_without_a_fault_pass_only_if_the_drill_allows_it() {
     let (done, _) = run("", command);
     assert_eq!(done.code, 103, "{}{}", done.out, done.err);
     assert_says(&done.out, &["operations failed before any fault"]);
-    let (done, _) = run("expect.failed-operations = \"max <= 100%\"", command);
+    let (done, _) = run(
+        "accept = 'lost-clients'\nexpect.failed-operations = 'max <= 100%'",
+        command,
+    );
     assert_eq!(done.code, 0, "{}{}", done.out, done.err);
 }

@@ -96,18 +96,18 @@ impl Drill {
                     .summary
                     .runs
                     .iter()
-                    .flat_map(|run| &run.assumed)
+                    .flat_map(RunSummary::notes)
                     .map(String::as_str)
                     .collect();
                 warnings::show(&Vec::from_iter(notes).join(" "));
             }
             let assessment = outcome.summary.assessment();
-            if let Some(loss) = assessment.unlimited_loss() {
-                let by_client = assessment.losses_of_programs();
-                let loss =
-                    by_client.map_or(loss, |own| format!("{own} The drill has no limit for that"));
+            if let Some(loss) = assessment
+                .losses_of_programs()
+                .filter(|_| assessment.has_normal_loss())
+            {
                 warnings::show(&format!(
-                    "{loss} (expect.lost-acked-writes). Drill::what_helps(), of the feature `experiments`, tries remedies."
+                    "{loss} A normal failover can do that. To fail on it, set expect.lost-acked-writes."
                 ));
             }
             if let Some(stuck) = assessment.stuck_program() {

@@ -209,8 +209,10 @@ impl LiveDrill {
         scenario.steps.extend_from_slice(added);
         let is_of_script = |step: &Step| self.script.iter().any(|it| it.step.action == step.action);
         if !self.script.is_empty() && !scenario.steps.iter().any(is_of_script) {
-            // These limits are about the failovers of steps that the user has not run.
-            (scenario.expectations).retain(|it| it.measure.per() != Per::Failover);
+            // The library's limits for failovers are about steps that the user has not run.
+            scenario
+                .expectations
+                .retain(|limit| limit.is_of_user() || limit.measure.per() != Per::Failover);
         }
         scenario
     }

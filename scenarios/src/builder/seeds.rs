@@ -11,6 +11,7 @@ use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
 use redrill_sim::run::add_own_ends;
 use redrill_sim::scenario::Scenario;
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::{RunError, WorldKind};
 use toml::{Table, Value};
 
@@ -213,10 +214,14 @@ impl Drill {
         Reason::find(self.wants_real_time)
     }
 
-    /// Parses another text for the same servers and clients.
+    /// Parses its text with further steps, for the same servers and clients. That text does not show who wrote each limit.
     fn parse_whole(&self, text: String) -> Result<Scenario, InvalidDrill> {
         let file = crate::drill::DrillFile::new("drill.toml", "drill", text);
-        Ok(self.parse_with_clients(&file, &[])?.scenario)
+        Ok(Scenario {
+            expectations: self.scenario().expectations.clone(),
+            caveats: self.scenario().caveats.clone(),
+            ..self.parse_with_clients(&file, &[])?.scenario
+        })
     }
 }
 
@@ -284,7 +289,9 @@ impl<'a> Batch<'a> {
         let scenario = whole.map_or(drill.scenario(), |whole| &whole.scenario);
         let explain = |summary: &mut RunSummary| {
             summary.client_errors.splice(..0, end.failure.clone());
-            summary.assumed.splice(..0, end.notes.clone());
+            for words in end.notes.clone() {
+                summary.note(Bearing::Describes, words, &scenario.expected());
+            }
             if let Some(measures) = &mut summary.measures {
                 measures.set_values(&end.values);
             }

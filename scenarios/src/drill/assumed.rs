@@ -3,10 +3,14 @@
 use redrill_node::Engine;
 use redrill_reports::measures::Measures;
 use redrill_sim::checkers::LossCause;
+use redrill_sim::scenario::caveat::{Bearing, Caveat, CaveatKind};
 use redrill_sim::scenario::{Assumed, Scenario};
 use redrill_sim::trace::{Event, Record, Trace};
+use redrill_sim::words::list;
 
+use super::Diagnostic;
 use super::units::duration_text;
+use super::unknown::{Tried, Unknown};
 
 /// The settings that `redrill check` lists as assumed.
 pub(crate) fn listed(scenario: &Scenario) -> Option<String> {
@@ -19,8 +23,55 @@ pub(crate) fn listed(scenario: &Scenario) -> Option<String> {
     (!listed.is_empty()).then(|| format!("not in the drill, so assumed: {}", listed.join(", ")))
 }
 
+/// Gives a scenario the caveats that its file shows. A warning of a kind that the drill accepts has nothing more to say.
+pub(super) fn add_caveats(
+    scenario: &mut Scenario,
+    warnings: &mut Vec<Diagnostic>,
+    unknowns: &[Unknown],
+) {
+    let accepted = &scenario.allowed.caveats;
+    warnings.retain(|warning| {
+        warning
+            .caveat()
+            .is_none_or(|caveat| !accepted.contains(&caveat.kind))
+    });
+    let mut all: Vec<Caveat> = warnings.iter().filter_map(Diagnostic::caveat).collect();
+    let (timeout, others): (Vec<_>, Vec<_>) = unknowns
+        .iter()
+        .partition(|unknown| unknown.fact.tried == Tried::Never);
+    for (kind, unknowns) in [
+        (CaveatKind::UnknownNodeTimeout, timeout),
+        (CaveatKind::UnknownValues, others),
+    ] {
+        let clauses: Vec<String> = unknowns.into_iter().map(Unknown::assumption).collect();
+        all.extend((!clauses.is_empty()).then(|| Caveat {
+            kind,
+            words: format!(
+                "The limits are checked only for the case that {}.",
+                list(&clauses)
+            ),
+        }));
+    }
+    for supervisor in &scenario.deployment.supervisors {
+        let words: Vec<&str> = supervisor
+            .not_simulated
+            .iter()
+            .map(|part| part.word())
+            .collect();
+        all.extend((!words.is_empty()).then(|| Caveat {
+            kind: CaveatKind::PodFeatures,
+            words: format!(
+                "These features of the pods of {} are not simulated: {}.",
+                supervisor.name,
+                list(&words)
+            ),
+        }));
+    }
+    scenario.caveats = all;
+}
+
 /// Which assumptions a result depends on.
-pub(crate) fn decisive(trace: &Trace, result: &Measures) -> Vec<String> {
+pub(crate) fn decisive(trace: &Trace, result: &Measures) -> Vec<(Bearing, String)> {
     let header = &trace.header;
     let Some(assumed) = header.expected.as_ref().map(|expected| expected.assumed) else {
         return Vec::new();
@@ -33,25 +84,40 @@ pub(crate) fn decisive(trace: &Trace, result: &Measures) -> Vec<String> {
         && assumed.persistence
         && !trace.records.iter().any(is_erased)
     {
-        sentences.push(
+        // That is the worst case.
+        sentences.push((Bearing::Describes,
             "The drill does not say what the nodes save, so they had no AOF and no save points. Set `appendonly` \
              and `save` as in your redis.conf."
                 .to_owned(),
-        );
+        ));
     }
     let times = unknown_times(assumed, header.engine, header.node_timeout_ms);
     if assumed.is_real && !result.outages.is_empty() && !times.is_empty() {
-        sentences.push(format!(
-            "The times depend on settings that the drill does not have. Assumed: {}.",
-            times.join(", ")
+        let kind = if assumed.node_timeout {
+            CaveatKind::UnknownNodeTimeout
+        } else {
+            CaveatKind::UnknownValues
+        };
+        sentences.push((
+            Bearing::Weakens(kind),
+            format!(
+                "The times depend on settings that the drill does not have. Assumed: {}.",
+                times.join(", ")
+            ),
         ));
     }
-    sentences.extend(
-        header
-            .not_simulated
-            .iter()
-            .map(|(node, what)| format!("In production, {node} may behave differently: {what}.")),
-    );
+    // Real servers refuse `[data]`, and built-in nodes make no system calls.
+    let kind = if header.servers.is_some() {
+        CaveatKind::SystemCalls
+    } else {
+        CaveatKind::CommandCost
+    };
+    sentences.extend(header.not_simulated.iter().map(|(node, what)| {
+        (
+            Bearing::Weakens(kind),
+            format!("In production, {node} may behave differently: {what}."),
+        )
+    }));
     sentences
 }
 

@@ -9,6 +9,7 @@ use annotate_snippets::{Annotation, AnnotationKind, Group, Level, Renderer, Snip
 use redrill_reports::escape::printable;
 use redrill_reports::text::wrapped;
 use redrill_sim::limits::TooMany;
+use redrill_sim::scenario::caveat::{Bearing, Caveat};
 
 use super::source::{Sources, Span};
 
@@ -51,7 +52,7 @@ pub struct TextStyle {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Severity {
     Error,
-    Warning,
+    Warning(Bearing),
 }
 
 #[derive(Clone, Debug)]
@@ -102,18 +103,19 @@ impl Draft {
     }
 
     pub(crate) fn warning(
+        bearing: Bearing,
         message: impl Into<String>,
         span: Span,
         label: impl Into<String>,
     ) -> Self {
         Self {
-            severity: Severity::Warning,
+            severity: Severity::Warning(bearing),
             ..Self::error(message, span, label)
         }
     }
 
-    pub(crate) fn into_warning(self) -> Self {
-        let severity = Severity::Warning;
+    pub(crate) fn into_warning(self, bearing: Bearing) -> Self {
+        let severity = Severity::Warning(bearing);
         Self { severity, ..self }
     }
 
@@ -215,11 +217,12 @@ impl Diagnostic {
 
     /// A warning without a position.
     pub(crate) fn warning_without_position(
+        bearing: Bearing,
         message: impl Into<String>,
         help: impl Into<String>,
     ) -> Self {
         Self {
-            severity: Severity::Warning,
+            severity: Severity::Warning(bearing),
             ..Self::without_position(message, help)
         }
     }
@@ -254,6 +257,19 @@ impl Diagnostic {
         format!("{}{}{more}.", line.unwrap_or_default(), self.message)
     }
 
+    /// For a warning that weakens the result of a run.
+    pub(crate) fn caveat(&self) -> Option<Caveat> {
+        let Severity::Warning(Bearing::Weakens(kind)) = self.severity else {
+            return None;
+        };
+        let place = self.line().map_or_else(
+            || "In the drill".to_owned(),
+            |line| format!("In line {line}"),
+        );
+        let words = format!("{place}, {}.", self.message);
+        Some(Caveat { kind, words })
+    }
+
     /// The way out.
     #[must_use]
     pub fn hint(&self) -> Option<&str> {
@@ -278,7 +294,7 @@ impl Diagnostic {
     pub fn render(&self, style: TextStyle) -> String {
         let level = match self.severity {
             Severity::Error => Level::ERROR,
-            Severity::Warning => Level::WARNING,
+            Severity::Warning(_) => Level::WARNING,
         };
         // The renderer indents the further lines of a text, but does not wrap it.
         let wrap = |text: &str, start: &str| {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::{Cluster, passwords};
 
@@ -31,6 +32,37 @@ const SET_BY_SIMULATION: &[(&str, &str)] = &[
 
 /// Directives that have an effect only on a real host.
 const REAL_HOST_ONLY: &[&str] = &["logfile", "pidfile", "protected-mode", "tcp-keepalive"];
+
+/// The starts of the directives that change no outage and no loss in a real cluster either. We distrust all others.
+const CHANGE_NO_RESULT: &[&str] = &[
+    "acllog-",
+    "always-show-logo",
+    "availability-zone",
+    "cluster-announce-human-nodename",
+    "commandlog-",
+    "crash-",
+    "daemonize",
+    "databases",
+    "hash-max-",
+    "hide-user-data-from-log",
+    "hll-",
+    "ignore-warnings",
+    "latency-",
+    "list-",
+    "log",
+    "pidfile",
+    "proc-title-",
+    "protected-mode",
+    "replica-priority",
+    "set-max-",
+    "set-proc-title",
+    "slowlog-",
+    "stream-node-",
+    "supervised",
+    "syslog-",
+    "unixsocket",
+    "zset-max-",
+];
 
 const HOSTNAME: &str = "cluster-announce-hostname";
 
@@ -199,7 +231,7 @@ fn warn_of_missing_hosts(
             format!("write \"hostname\", and add {named}"),
         ),
     };
-    diagnostics.add(Draft::warning(what, entry.value.span, why).help(help));
+    diagnostics.add(Draft::warning(Bearing::Judged, what, entry.value.span, why).help(help));
 }
 
 impl Setter<'_> {
@@ -267,7 +299,7 @@ impl Setter<'_> {
             (Err(error), Nodes::Real) => {
                 // A name with a dot belongs to a module.
                 if !name.contains('.') {
-                    let doubt = refusal(error, config, entry, &text).into_warning();
+                    let doubt = refusal(error, config, entry, &text).into_warning(Bearing::Judged);
                     self.diagnostics
                         .add(doubt.also(entry.value.span, "the server decides"));
                 }
@@ -287,7 +319,12 @@ fn warn_without_effect(entry: &Entry, diagnostics: &mut Diagnostics) {
     };
     if let Some(why) = why {
         let what = format!("`{name}` has no effect in a drill");
-        diagnostics.add(Draft::warning(what, entry.key.span, why));
+        let bearing = if CHANGE_NO_RESULT.iter().any(|start| name.starts_with(start)) {
+            Bearing::Describes
+        } else {
+            Bearing::Weakens(CaveatKind::IgnoredSettings)
+        };
+        diagnostics.add(Draft::warning(bearing, what, entry.key.span, why));
     }
 }
 
@@ -335,8 +372,13 @@ fn ask_for_unit(name: &str, text: &str, entry: &Entry, diagnostics: &mut Diagnos
         .filter(|ms| (1..FEW_MS).contains(ms));
     if let Some(ms) = few.filter(|_| name == "cluster-node-timeout") {
         diagnostics.add(
-            Draft::warning(format!("{ms} ms?"), entry.value.span, "Redis counts in ms")
-                .help(format!("for {ms} s, write {ms}000")),
+            Draft::warning(
+                Bearing::Judged,
+                format!("{ms} ms?"),
+                entry.value.span,
+                "Redis counts in ms",
+            )
+            .help(format!("for {ms} s, write {ms}000")),
         );
     }
 }

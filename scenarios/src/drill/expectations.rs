@@ -3,7 +3,9 @@
 use std::ops::Range;
 
 use redrill_sim::scenario::subject::{Clients, Subject};
-use redrill_sim::scenario::{Cluster, Comparison, Expectation, Measure, Per, Statistic, Unit};
+use redrill_sim::scenario::{
+    Author, Cluster, Comparison, Expectation, Measure, Per, Statistic, Unit,
+};
 
 use super::diagnostic::Draft;
 use super::read::{Context, FromNode, OneOrMany};
@@ -24,6 +26,23 @@ pub fn measure_of(name: &str) -> Option<Measure> {
 
 pub(crate) fn is_measure(name: &str) -> bool {
     measure_of(name).is_some()
+}
+
+/// The value of `loss` that allows all.
+pub(super) const ANY: &str = "any";
+
+/// Whether `[expect]` has `loss = "any"`.
+pub(crate) fn allows_any_loss(table: &Table) -> bool {
+    table.get(Measure::Loss.name()).is_some_and(|entry| {
+        let values = if let Value::List(values) = &entry.value.value {
+            values
+        } else {
+            std::slice::from_ref(&entry.value)
+        };
+        values
+            .iter()
+            .any(|value| value.value.as_text() == Some(ANY))
+    })
 }
 
 pub(crate) struct WrittenLimit {
@@ -112,12 +131,16 @@ fn read_measure(entry: &Entry, subject: &Subject, context: &mut Context<'_>) -> 
         .into_iter()
         .flat_map(|lines| lines.0);
     let mut limits = Vec::new();
-    for line in lines {
+    let allows_all = |text: &str| measure == Measure::Loss && subject.is_whole_run() && text == ANY;
+    for line in lines.filter(|line| !allows_all(&line.value)) {
         match parse(&line.value, measure) {
             Ok(mut limit) => {
                 limit.line = context.sources.line(line.span);
                 limit.text += &subject.suffix();
                 limit.subject = subject.clone();
+                if line.span.in_file() && context.sources.is_of_library() {
+                    limit.author = Author::Library;
+                }
                 limits.push(WrittenLimit {
                     limit,
                     span: line.span,
@@ -192,6 +215,7 @@ pub(super) fn parse(text: &str, measure: Measure) -> Result<Expectation, ParseEr
     Ok(Expectation {
         measure,
         subject: Default::default(),
+        author: Default::default(),
         statistic,
         comparison,
         bound,

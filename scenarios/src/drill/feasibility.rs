@@ -2,6 +2,7 @@
 //! because the failover protocol takes longer.
 
 use redrill_node::{Engine, Quirk};
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::{
     Comparison, CrashKind, Expectation, Measure, Scenario, Statistic, StepAction,
 };
@@ -171,6 +172,7 @@ fn infeasible(
     if expectation.bound < range.min_ms {
         return Some(
             Draft::warning(
+                Bearing::Judged,
                 "this expectation cannot be met",
                 span,
                 format!("no failover is faster than {}", text(range.min_ms)),
@@ -185,6 +187,7 @@ fn infeasible(
     if covers_slowest && expectation.bound < range.typical_max_ms {
         return Some(
             Draft::warning(
+                Bearing::Judged,
                 "healthy failovers can miss this expectation",
                 span,
                 format!("a healthy one takes up to {}", text(range.typical_max_ms)),
@@ -209,6 +212,7 @@ pub(super) fn master_without_password(scenario: &Scenario) -> Option<Diagnostic>
         pairs.find(|(master, replica)| scenario.lacks_password_of(*master, *replica))?;
     let (master, replica) = (&nodes[master].name, &nodes[replica].name);
     Some(Diagnostic::warning_without_position(
+        Bearing::Judged,
         format!("after a failover, {master} cannot replicate {replica}: it lacks the password"),
         "give the masters the `masterauth` of the replicas, and their `masteruser` if they have one",
     ))

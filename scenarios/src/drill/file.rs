@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use redrill_sim::limits::NAME_BYTES;
+use redrill_sim::scenario::caveat::Bearing;
 
 use super::diagnostic::{Diagnostic, InvalidDrill};
 use super::suggest::similar_names;
@@ -69,11 +70,17 @@ impl DrillFile {
         if copy.is_file() {
             let (name, copy) = (&self.shown, copy.display());
             self.warning = Some(Diagnostic::warning_without_position(
+                Bearing::Describes,
                 format!("{name} is the drill of the library, not the file {copy}"),
                 format!("write {copy} to use the file"),
             ));
         }
         self
+    }
+
+    #[cfg(feature = "experiments")]
+    pub(crate) fn is_of_library(&self) -> bool {
+        super::library::is_of_library(&self.shown, &self.text)
     }
 
     pub fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {

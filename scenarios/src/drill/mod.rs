@@ -86,6 +86,26 @@ pub struct ParsedDrill {
     pub(crate) cluster_text: Option<String>,
 }
 
+impl ParsedDrill {
+    /// The texts that decide its runs, so that saved ones are found again and not mixed with others.
+    #[cfg(feature = "experiments")]
+    pub(crate) fn identity(&self, file: &DrillFile) -> String {
+        let Some(cluster) = &self.cluster_text else {
+            return file.text.clone();
+        };
+        // Up to 0.9, the same texts gave other runs, because the times of each drill followed its cluster.
+        format!(
+            "{}{cluster}{}",
+            file.text,
+            if file.is_of_library() {
+                ""
+            } else {
+                "\nas written"
+            }
+        )
+    }
+}
+
 /// What will run a drill. Real servers have more directives and log lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Nodes {
@@ -211,7 +231,7 @@ fn parse_for(
             },
         )
     });
-    let checked = validate::scenario(
+    let mut checked = validate::scenario(
         &drill,
         default_name,
         given,
@@ -225,6 +245,7 @@ fn parse_for(
     let (errors, mut warnings) = diagnostics.resolve(&sources);
     if errors.is_empty() {
         warnings.extend(feasibility::master_without_password(&checked.scenario));
+        assumed::add_caveats(&mut checked.scenario, &mut warnings, &unknowns);
         return Ok(ParsedDrill {
             scenario: checked.scenario,
             warnings,

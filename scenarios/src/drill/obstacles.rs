@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use redrill_sim::fault::Effect;
 use redrill_sim::judge::cluster_state::{self, Quorum, State};
 use redrill_sim::rng::{Purpose, Streams};
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::{Scenario, Selector, Step, StepExpectation, Trigger};
 use redrill_sim::select::Roles;
 use redrill_sim::words::list;
@@ -33,7 +34,7 @@ impl Obstacle {
             "{}. If the drill is meant to show this, write expect = \"no-failover\"",
             self.rule
         );
-        Draft::warning(&self.sentence, span, self.label).help(help)
+        Draft::warning(Bearing::Judged, &self.sentence, span, self.label).help(help)
     }
 }
 

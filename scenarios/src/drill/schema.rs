@@ -73,6 +73,7 @@ section! {
         duration: Duration = "duration",
         converge_within: Duration = "converge-within",
         exam: bool = "exam",
+        accept: OneOrMany<String> = "accept",
         cluster: Cluster = "cluster",
         supervisors: OneOrMany<Supervisor> = "supervisor",
         budgets: OneOrMany<Budget> = "budget",

@@ -110,6 +110,12 @@ impl Sources {
         }
     }
 
+    /// Whether the drill file is one of the library.
+    pub(crate) fn is_of_library(&self) -> bool {
+        let file = self.texts.first();
+        file.is_some_and(|file| super::library::is_of_library(&file.name, &file.written))
+    }
+
     pub(crate) fn of(&self, span: Span) -> &Source {
         &self.texts[usize::from(span.source)]
     }

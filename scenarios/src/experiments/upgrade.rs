@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 
 use redrill_node::{Bug, Engine, Fact, Quirk};
 use redrill_reports::measures::Measures;
+use redrill_reports::summary::DrillOutcome;
 use redrill_sim::checkers::{LossLedger, check};
 use redrill_sim::scenario::{
-    CrashKind, Measure, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
+    CrashKind, Expected, Measure, NodeChange, Scenario, Selector, Step, StepAction, Trigger,
 };
 use redrill_sim::trace::{Event, Trace};
 use redrill_sim::weather::Weather;
@@ -50,6 +51,8 @@ pub struct Rollout {
     pub order: Order,
     /// Acknowledged writes that were lost, in the worst run.
     pub lost_acked_writes: u64,
+    /// Whether a run has lost more than a normal failover does.
+    pub loses_too_much: bool,
     /// Whether more may be lost, because some writes could not be checked.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lost_is_lower_bound: bool,
@@ -65,13 +68,17 @@ pub struct Rollout {
 }
 
 impl Rollout {
-    /// Whether all nodes started, all replicas were in sync, and no write was lost.
+    /// Whether all nodes started, all replicas were in sync, and no more was lost than in a normal failover.
     #[must_use]
     pub fn is_safe(&self) -> bool {
-        self.lost_acked_writes == 0
-            && !self.lost_is_lower_bound
-            && self.not_started.is_empty()
-            && self.not_synced.is_empty()
+        self.outcome() == DrillOutcome::Pass
+    }
+
+    #[must_use]
+    pub fn outcome(&self) -> DrillOutcome {
+        let has_failed =
+            self.loses_too_much || !self.not_started.is_empty() || !self.not_synced.is_empty();
+        DrillOutcome::of_comparison(has_failed, !self.lost_is_lower_bound)
     }
 }
 
@@ -142,6 +149,7 @@ pub fn roll_out(
         to: to.name(),
         order,
         lost_acked_writes: worst.map_or(0, |run| run.measures.lost_acked_writes),
+        loses_too_much: measures().any(|run| run.unexpected_loss(&Expected::default()).is_some()),
         lost_is_lower_bound: measures()
             .any(|run| run.lower_bounds.contains_key(&Measure::LostAckedWrites)),
         why_lost: worst.and_then(|run| run.why_lost.clone()),

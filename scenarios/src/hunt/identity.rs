@@ -153,6 +153,7 @@ impl Identity {
             | ProblemKind::Stopped
             | ProblemKind::GaveUp
             | ProblemKind::Repeated
+            | ProblemKind::Late
             | ProblemKind::Idle => String::new(),
         };
         Self::Program {

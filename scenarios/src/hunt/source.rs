@@ -76,10 +76,14 @@ impl Hunt {
     /// [`InvalidDrill`] if the drill cannot be read.
     pub fn in_drill_for(file: &Path, servers: &RealServers) -> Result<Self, InvalidDrill> {
         let found = DrillFile::find(file)?;
-        let scenario = servers.parse(&found, &[])?.scenario;
+        let parsed = servers.parse(&found, &[])?;
+        let scenario = parsed.scenario;
         // A valid drill is valid TOML.
         let mut drill: Table = toml::from_str(&found.text).unwrap_or_default();
         keep_files(&mut drill, file.parent().unwrap_or(Path::new("")));
+        if parsed.cluster_text.is_some() {
+            drill = crate::drill::resolved(&found.shown, &found.text, &[]);
+        }
         let shape = Shape::of(&scenario);
         Ok(Self {
             engines: vec![scenario.engine],

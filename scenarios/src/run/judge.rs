@@ -115,7 +115,9 @@ fn judge_log(
     let mut expectations = Vec::new();
     if let Some(measures) = &summary.measures {
         expectations = evaluate(limits, &[measures]);
-        summary.assumed = decisive(trace, measures);
+        for (bearing, words) in decisive(trace, measures) {
+            summary.note(bearing, words, expected.unwrap_or(&Expected::default()));
+        }
     }
     explain(&mut summary);
     each(&FinishedRun {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use redrill_node::Engine;
 use redrill_reports::summary::command_line;
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::servers::{Module, Server, Servers};
 use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
 
@@ -147,6 +148,7 @@ impl RealServers {
         let ignored = ignored_settings(&parsed.scenario).into_iter();
         parsed.warnings.extend(ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(
+                Bearing::Describes,
                 format!("`{name}` is not passed to the server"),
                 why,
             )

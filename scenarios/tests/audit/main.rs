@@ -46,6 +46,7 @@ mod explanations;
 mod failovers;
 mod formats;
 mod log;
+mod losses;
 mod outages;
 mod relations;
 mod result;

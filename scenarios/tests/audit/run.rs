@@ -16,8 +16,8 @@ use crate::case::Case;
 use crate::log::Log;
 use crate::result::{Outage, RunResult};
 use crate::{
-    clients, each_remedy, explanations, failovers, formats, outages, stale_reads, statements,
-    stories, verdict, warnings,
+    clients, each_remedy, explanations, failovers, formats, losses, outages, stale_reads,
+    statements, stories, verdict, warnings,
 };
 
 /// The first evidence of each kind.
@@ -90,6 +90,7 @@ impl Run {
         outages::check(self);
         failovers::check(self);
         clients::check(self);
+        losses::check(self);
         stale_reads::check(self);
         explanations::check(self);
         stories::check(self);

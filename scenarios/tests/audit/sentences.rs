@@ -234,11 +234,20 @@ pub(crate) fn slots(text: &str) -> Option<RangeInclusive<u16>> {
     Some(first.parse().ok()?..=last.parse().ok()?)
 }
 
-/// The number of "260 writes were acknowledged and then lost".
+/// The number of "260 writes were acknowledged and then lost", or of "lost 7.3 s of acknowledged writes (260)".
 pub(crate) fn lost_writes(text: &str) -> Option<usize> {
+    if let Some(rest) = after(text, " of acknowledged writes (") {
+        return rest.split(')').next()?.replace(',', "").parse().ok();
+    }
     let plural = text.split_once(" writes were acknowledged and then lost");
     let (before, _) = plural.or(text.split_once(" write was acknowledged and then lost"))?;
     before.rsplit(' ').next()?.replace(',', "").parse().ok()
+}
+
+/// The time of "m1's shard lost 7.3 s of acknowledged writes".
+pub(crate) fn loss(text: &str) -> Option<Span> {
+    let (before, _) = text.split_once(" of acknowledged writes")?;
+    time(before.rsplit(" lost ").next()?)
 }
 
 pub(crate) fn says_no_recovery(text: &str) -> bool {

@@ -36,6 +36,9 @@ pub(crate) const RARE: &[&str] = &[
     "fixes = 'redis-15472'",
     "converge-within = '40s'",
     "exam = true",
+    "accept = ['command-cost', 'data-above-maxmemory', 'lost-clients', 'open-outages', 'short-faults', 'skipped-steps', 'system-calls', \
+     'unknown-server', 'ignored-settings', 'pod-features', 'unchecked-writes', 'unknown-node-timeout', 'unknown-values', \
+     'unused-weather']",
     "cluster.spares = 1",
     "cluster.first-port = 7100",
     "cluster.formation = 'formed' | 'meet'",
@@ -128,6 +131,7 @@ pub(crate) const LIMITS: &[&str] = &[
     "write-unavailability = 'max < 5s'",
     "read-unavailability = 'max < 5s'",
     "lost-acked-writes = 'max < 1' | 'max == 0' | 'count <= 20'",
+    "loss = 'max < 500ms' | 'max <= 20s' | 'any'",
     "false-failovers = 'max < 1'",
     "failovers = 'max < 2' | 'min >= 1'",
     "mistakes = 'max < 1'",

@@ -45,7 +45,7 @@ pub(crate) fn check(run: &Run) {
     let limits = list(&run.json["expectations"]);
     require!(
         run,
-        limits.len() == run.case.limits.len(),
+        limits.len() + usize::from(crate::losses::allows_any(run)) == run.case.limits.len(),
         "a limit is not judged"
     );
     for limit in limits {
@@ -368,9 +368,17 @@ fn check_outcome(run: &Run) {
     };
     let expected = if has("violations") {
         "invariant-broken"
-    } else if any_is("missed") || has("unexpected_outages") || run.never_recovers() {
+    } else if any_is("missed")
+        || !run.field("unexpected_loss").is_null()
+        || has("unexpected_outages")
+        || run.never_recovers()
+    {
         "expectation-missed"
-    } else if any_is("not-enough-data") || has("unknowns") || run.log.has_missed_step {
+    } else if any_is("not-enough-data")
+        || has("unknowns")
+        || has("caveats")
+        || run.log.has_missed_step
+    {
         "inconclusive"
     } else {
         "pass"

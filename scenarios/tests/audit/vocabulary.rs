@@ -29,7 +29,7 @@ const EXCEPTIONS: &[(&str, &str)] = &[
     ("operations", "changes only printed commands"),
     (
         "supervisor.not-simulated",
-        "changes only the caveats of a rehearsal",
+        "changes no run, and only adds a caveat; tests/caveats.rs",
     ),
     (
         "sweep",

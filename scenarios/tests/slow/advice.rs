@@ -127,25 +127,6 @@ fn a_sweep_without_weather_says_so_before_it_runs_and_its_example_is_valid() {
 }
 
 #[test]
-fn a_sweep_whose_only_limits_are_in_expect_says_that_they_do_not_fail_it() {
-    let warns = |limits: &str, slo: &[String]| {
-        let options = Options {
-            set: vec!["config.cluster-node-timeout=1000,2000".to_owned()],
-            slo: slo.to_vec(),
-            ..Options::default()
-        };
-        let sweep = Sweep::parse(&format!("{FAILURE}\n{limits}"), &options).unwrap();
-        sweep
-            .forewarning()
-            .is_some_and(|note| note.contains("[expect]"))
-    };
-    let limits = "[expect]\nlost-acked-writes = 'max <= 2'";
-    assert!(warns(limits, &[]));
-    assert!(!warns("", &[]));
-    assert!(!warns(limits, &[OBJECTIVES.to_owned()]));
-}
-
-#[test]
 fn pauses_late_in_a_recording_count_even_if_the_drill_is_short() {
     let folder = tempfile::tempdir().unwrap();
     // Nothing happens in the first half hour. A run takes one minute.

@@ -232,12 +232,12 @@ fn many_seeds_have_the_story_of_the_largest_loss_and_the_number_of_runs_with_a_l
 fn the_first_line_of_a_pass_names_lost_writes_and_whether_they_have_a_limit() {
     for (keys, end) in [
         (
-            SPLIT,
-            "writes were lost, and the drill has no limit for that",
+            "step = [{ at = '1s', block = { from = 'm1', to = 'r1' }, for = '1s' }, { at = '1900ms', crash = 'm1' }]",
+            "lost, no more than a normal failover loses",
         ),
         (
             &format!("{SPLIT}\nexpect.lost-acked-writes = 'max < 999'"),
-            "which the limits of the drill allow",
+            "which the drill allows",
         ),
         ("", "all expectations were met"),
     ] {
@@ -512,6 +512,11 @@ fn the_first_paragraph_says_what_clients_got() {
         ),
         (
             "workload.writes = 0\ndata.size = '10MB'\nstep = [{ at = '1s', crash = 'm1', restart-after = '1s' }]",
+            "m1's shard lost all its keys.",
+            "Nothing was lost",
+        ),
+        (
+            "workload.writes = 0\nstep = [{ at = '1s', crash = 'm1', restart-after = '1s' }]",
             "does not show whether data would be lost",
             "Nothing was lost",
         ),

@@ -20,6 +20,17 @@ impl Director<'_> {
     pub(super) fn record_state(&self, now_us: u64, world: &dyn World) {
         let state = self.state(world);
         self.record(now_us, Event::State(Box::new(state)));
+        for &node in &self.gone {
+            self.record(now_us, Event::Gone { node });
+        }
+        for node in (0..self.hosts.nodes).filter(|_| self.scenario.cold_bytes > 0) {
+            let lacks_data = |status: &dyn NodeStatus| {
+                !status.myself().slots.is_empty() && status.info().has_cold_data == Some(false)
+            };
+            if world.status(node, lacks_data) == Some(true) {
+                self.record(now_us, Event::LacksColdData { node });
+            }
+        }
     }
 
     /// What every node knows and does now.

@@ -371,6 +371,10 @@ pub enum Event {
     Silence(Silence),
     /// The programs have run once more, without faults.
     RanWithoutFaults,
+    /// After a [`Self::State`]: a step has said that this node never returns.
+    Gone { node: NodeNumber },
+    /// After a [`Self::State`]: this node has slots, but none of the data of `[data]`.
+    LacksColdData { node: NodeNumber },
     /// A process of a program has ended, and this was its last value. The test takes it out before the log is judged or saved.
     HandedOver { client: ClientNumber, json: String },
     /// A line of an older log whose content is now in the header. It stays, because results cite lines by their numbers.
@@ -472,6 +476,8 @@ impl Event {
             Self::Logged { .. } | Self::Printed { .. } => false,
             // The words of their fault say the same.
             Self::BusPortBlocked { .. } | Self::Delayed { .. } => false,
+            // They follow from the records before them.
+            Self::Gone { .. } | Self::LacksColdData { .. } => false,
             // Another run, the test or the drill has told these.
             Self::EndsByItself { .. }
             | Self::Endless { .. }

@@ -2,6 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The [`Measure::Loss`] of a shard that has lost all its data. JSON has no infinity, so this is a time that exceeds any
+/// limit, even in the mean of all runs of a command.
+pub const ALL_DATA_MS: f64 = 1e18;
+
+/// The [`Measure::Loss`] that a drill without a limit for lost writes allows. Asynchronous replication and `appendfsync
+/// everysec` may lose so much in a normal failover.
+pub const DEFAULT_LOSS_MS: f64 = 2000.0;
+
 /// Defines [`Measure`]: for each one its keyword, its unit, what it has one value for, and its meaning.
 macro_rules! measures {
     ($($measure:ident $name:literal $unit:ident per $per:ident $($sum:ident)?: $meaning:literal;)*) => {
@@ -88,6 +96,7 @@ measures! {
     BusBandwidth "bus-bandwidth" ByteRate per Run: "what a node sends on the cluster bus; mean over nodes";
     StaleReads "stale-reads" Number per Run: "reads that returned an older value than an acknowledged write";
     RepeatedWrites "repeated-writes" Number per Run: "writes of your programs that a retry has applied twice";
+    Loss "loss" Time per Run: "from the first to the last write that one event lost on one shard, or all its data";
 }
 
 /// What a measure yields one value for.

@@ -5,10 +5,12 @@
 
 mod action;
 pub mod addressing;
+pub mod caveat;
 pub mod command_table;
 pub mod commands;
 pub mod deployment;
 pub mod effects;
+mod expected;
 pub(crate) mod hosts;
 pub(crate) mod latency;
 pub mod limits;
@@ -25,14 +27,16 @@ pub mod weather;
 pub mod words;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::net::IpAddr;
 
 use redrill_node::{Config, Engine, NodeId, SlotRange, UnknownServer};
 use serde::{Deserialize, Serialize};
 
-pub use self::measure::{Measure, Per, Unit};
-use crate::scenario::subject::{Clients, Subject};
+pub use self::expected::{
+    Allowed, Assumed, Author, Comparison, Expectation, Expected, ExpectedStep, Statistic,
+    StepExpectation,
+};
+pub use self::measure::{ALL_DATA_MS, DEFAULT_LOSS_MS, Measure, Per, Unit};
 use crate::scenario::weather::Weather;
 pub(crate) use action::faults;
 pub use action::{CrashKind, NodeChange, RESTART_TAKES_US, StallKind, StepAction};
@@ -61,12 +65,16 @@ pub struct Scenario {
     /// The directives that the drill sets, by their names in `redis.conf`. For reports, so without passwords.
     pub config_text: BTreeMap<String, String>,
     pub workload: Workload,
+    /// Whether the drill has `[workload]`.
+    pub has_workload: bool,
     /// Random background faults.
     pub weather: Weather,
     /// The faults and commands that the drill scripts.
     pub steps: Vec<Step>,
-    /// Limits for measures, such as `failover-time max < 11s`.
+    /// Limits for measures as they are written, such as `failover-time max < 11s`. [`Self::limits`] judge a run.
     pub expectations: Vec<Expectation>,
+    pub allowed: Allowed,
+    pub caveats: Vec<caveat::Caveat>,
     /// How long clients send requests and faults happen, counted from the moment when the cluster
     /// has formed.
     pub duration_us: u64,
@@ -313,134 +321,11 @@ pub enum Selector {
     Rest,
 }
 
-/// What must happen because of a step.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum StepExpectation {
-    Failover,
-    NoFailover,
-    /// Both are fine, and so is an outage that no failover ends.
-    Any,
-}
-
-impl StepExpectation {
-    /// What follows "expects".
-    pub const fn words(self) -> &'static str {
-        match self {
-            Self::Failover => "a failover",
-            Self::NoFailover => "no failover",
-            Self::Any => "a failover or none",
-        }
-    }
-}
-
-/// Everything that a drill expects of its runs.
-#[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Expected {
-    /// The steps that have an `expect`.
-    pub steps: Vec<ExpectedStep>,
-    /// The limits of `[expect]`.
-    pub limits: Vec<Expectation>,
-    #[serde(default)]
-    pub assumed: Assumed,
-    /// See [`Scenario::unknown_servers`].
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unknown_servers: Vec<UnknownServer>,
-}
-
-/// What a drill does not say about the servers, so that the simulation assumes it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each is about another setting"
-)]
-pub struct Assumed {
-    pub persistence: bool,
-    pub engine: bool,
-    pub node_timeout: bool,
-    /// Whether the drill has the nodes of a real cluster. A made-up one is not about somebody's settings.
-    pub is_real: bool,
-}
-
-/// The `expect` of a step.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct ExpectedStep {
-    /// Index of the step.
-    pub step: u16,
-    /// Its line in the drill file.
-    pub line: usize,
-    pub expect: StepExpectation,
-}
-
-/// A limit for a statistic of a measure, over all seeds.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub struct Expectation {
-    pub measure: Measure,
-    #[serde(default, skip_serializing_if = "Subject::is_whole_run")]
-    pub subject: Subject,
-    pub statistic: Statistic,
-    pub comparison: Comparison,
-    /// In ms if the measure is a time.
-    pub bound: f64,
-    /// As written in the drill, followed by the words of its subject.
-    pub text: String,
-    /// Its line in the drill file.
-    pub line: usize,
-}
-
 impl Scenario {
     /// The clients whose code is the user's own.
     pub fn program_clients(&self) -> impl Iterator<Item = hosts::ClientNumber> {
         let clients = (0..).zip(&self.workload.clients);
         clients.filter(|it| it.1.is_program).map(|it| it.0)
-    }
-
-    /// What the drill expects of its runs.
-    #[must_use]
-    pub fn expected(&self) -> Expected {
-        let steps = (0..).zip(&self.steps).filter_map(|(index, step)| {
-            Some(ExpectedStep {
-                step: index,
-                line: step.line,
-                expect: step.expectation?,
-            })
-        });
-        Expected {
-            steps: steps.collect(),
-            limits: self.expectations.clone(),
-            assumed: self.assumed(),
-            unknown_servers: self.unknown_servers.clone(),
-        }
-    }
-
-    /// Lets the limits that name no client, but could, be about each program.
-    pub fn limit_each_program(&mut self) {
-        for limit in &mut self.expectations {
-            if limit.measure.is_of_client() && limit.subject.clients.is_none() {
-                limit.subject.clients = Some(Clients::EachProgram);
-                limit.text += &Clients::EachProgram.suffix();
-            }
-        }
-    }
-
-    #[must_use]
-    pub fn assumed(&self) -> Assumed {
-        let is_set = |name: &str| self.config_text.contains_key(name);
-        let nodes = &self.cluster.nodes;
-        let mut own = nodes.iter().filter_map(|node| node.config.as_ref());
-        let says_what_is_saved = is_set("appendonly")
-            || is_set("save")
-            || own.any(|config| config.appendonly || !config.save.is_empty());
-        Assumed {
-            persistence: !says_what_is_saved,
-            engine: self.assumes_engine,
-            node_timeout: !is_set("cluster-node-timeout"),
-            is_real: nodes.iter().any(|node| node.id.is_some()),
-        }
     }
 
     /// The directives of a node.
@@ -508,64 +393,5 @@ impl Cluster {
         nodes
             .filter(|(_, node)| !node.slots.is_empty())
             .map(|(index, _)| index)
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Statistic {
-    Min,
-    Mean,
-    Median,
-    /// 0 to 100.
-    Percentile(f64),
-    Max,
-    /// The number of failovers, or the sum over all runs.
-    Count,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub enum Comparison {
-    /// `<`
-    #[serde(rename = "<")]
-    Less,
-    /// `<=`
-    #[serde(rename = "<=")]
-    LessOrEqual,
-    /// `==`
-    #[serde(rename = "==")]
-    Equal,
-    /// `>=`
-    #[serde(rename = ">=")]
-    GreaterOrEqual,
-    /// `>`
-    #[serde(rename = ">")]
-    Greater,
-}
-
-impl fmt::Display for Statistic {
-    /// For messages: `p99`, `max`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Min => f.write_str("min"),
-            Self::Mean => f.write_str("mean"),
-            Self::Median => f.write_str("median"),
-            Self::Percentile(percent) => write!(f, "p{percent}"),
-            Self::Max => f.write_str("max"),
-            Self::Count => f.write_str("count"),
-        }
-    }
-}
-
-impl Comparison {
-    #[must_use]
-    pub const fn symbol(self) -> &'static str {
-        match self {
-            Self::Less => "<",
-            Self::LessOrEqual => "<=",
-            Self::Equal => "==",
-            Self::GreaterOrEqual => ">=",
-            Self::Greater => ">",
-        }
     }
 }

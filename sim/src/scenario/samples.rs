@@ -91,6 +91,9 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
             ..Config::default()
         },
         config_text: [("cluster-node-timeout".to_owned(), "2000".to_owned())].into(),
+        has_workload: true,
+        allowed: Default::default(),
+        caveats: Vec::new(),
         workload: Workload {
             clients,
             keys: Keys::Unique,

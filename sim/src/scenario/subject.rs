@@ -19,6 +19,8 @@ pub enum Clients {
     All,
     /// Each of the user's own by itself.
     EachProgram,
+    /// Those of the workload together, without the programs.
+    OfDrill,
     Named(String),
 }
 
@@ -42,6 +44,7 @@ impl Clients {
         let words = match self {
             Self::All => "all clients",
             Self::EachProgram => "each program",
+            Self::OfDrill => "the drill's own clients",
             Self::Named(name) => name,
         };
         format!(" for {words}")
@@ -64,6 +67,16 @@ impl Measure {
                 | Self::LatencyP99
                 | Self::RepeatedWrites
         )
+    }
+
+    #[must_use]
+    pub const fn is_of_lost_writes(self) -> bool {
+        matches!(self, Self::Loss | Self::LostAckedWrites)
+    }
+
+    /// Whether one client can have a higher value than all together. A sum cannot hide one.
+    pub(super) const fn can_hide_a_client(self) -> bool {
+        self.is_of_client() && !matches!(self, Self::LostAckedWrites | Self::RepeatedWrites)
     }
 
     /// Whether a limit for it can name a shard.

@@ -44,6 +44,7 @@ impl NodeStatus for NodeView<'_> {
             unfinished_copies: Some(self.unfinished_copies()),
             is_refused: Some(self.is_refused()),
             has_evicted: Some(self.has_evicted()),
+            has_cold_data: Some(self.has_cold_data()),
             bus_bytes_sent: Some(self.bus_bytes_sent()),
             data_version: Some(self.data_version()),
         }

@@ -229,7 +229,7 @@ fn seeded() -> ProptestConfig {
 }
 
 #[test]
-fn without_persistence_the_faults_shrink_to_a_quick_restart_of_the_master() {
+fn without_persistence_the_faults_shrink_to_a_quick_restart_of_a_master() {
     let result = prop::test_runner::TestRunner::new(seeded()).run(&faults(), |faults| {
         assert_order_survives(Drill::from_file("cluster.toml")?, faults);
         Ok(())
@@ -237,7 +237,7 @@ fn without_persistence_the_faults_shrink_to_a_quick_restart_of_the_master() {
     let Err(prop::test_runner::TestError::Fail(_, smallest)) = result else {
         panic!("{result:?}");
     };
-    let wanted = r#"[Fault { action: "crash", node: "m1", lasts_ms: 0 }]"#;
+    let wanted = r#"[Fault { action: "crash", node: "m2", lasts_ms: 0 }]"#;
     assert_eq!(format!("{smallest:?}"), wanted);
 }
 

@@ -8,6 +8,7 @@
 //! | 0.1 | have no `simulation` and no `outages`, but `unanswered`: masters that were out without a failover |
 //! | 0.2 | have no `simulation` |
 //! | up to 0.6 | can lack lost writes, and have no `stale_reads` |
+//! | up to 0.9 | have no `shard_losses` |
 
 use redrill_sim::weather::WeatherKind;
 use serde::Deserialize;
@@ -76,6 +77,10 @@ pub(super) fn run(run: &mut Value) -> Result<(), Error> {
     if simulation.is_some_and(|number| number <= SIMULATION_OF_0_6) {
         let why = "redrill 0.6 and older missed a lost write if its key was written again";
         add_lower_bound(run, "lost-acked-writes", why);
+    }
+    let has_lost = run.get("lost_acked_writes").and_then(Value::as_u64) > Some(0);
+    if has_lost && !run.contains_key("shard_losses") {
+        add_lower_bound(run, "loss", "an older redrill did not measure it");
     }
     if let Some(Value::Array(more)) = run.remove("more_not_checked")
         && let Value::Array(all) = run.entry("not_checked").or_insert(Value::Array(Vec::new()))

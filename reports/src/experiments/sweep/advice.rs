@@ -179,6 +179,7 @@ fn judge(
     {
         judged.more_runs = None;
     }
+    judged.judgement = judged.judgement.max(configuration.judged_by_limits());
     if configuration.is_ruled_out() {
         judged.judgement = Judgement::Missed;
         judged.more_runs = None;

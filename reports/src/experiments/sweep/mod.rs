@@ -13,6 +13,7 @@ mod estimate;
 mod failures;
 mod goal;
 mod independence;
+mod limits;
 mod merge;
 mod programs;
 mod record;
@@ -26,7 +27,7 @@ mod weather_runs;
 
 use std::collections::BTreeMap;
 
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::{Expectation, Measure};
 use serde::{Deserialize, Serialize};
 
 use crate::experiments::parts::{self, Part};
@@ -97,6 +98,9 @@ pub struct SweepData {
     pub parts: Vec<Part>,
     /// The objectives that were given with `--expect`.
     pub goals: Vec<Goal>,
+    /// What the drill expects, and the sweep has not checked.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_applied: Vec<String>,
     /// Whether the drill has background faults (`[weather]`). Without them it cannot show how often
     /// healthy masters are replaced.
     #[serde(default)]
@@ -160,6 +164,9 @@ pub struct Configuration {
     pub engine: String,
     /// The configuration as written in the drill, including overrides.
     pub config: BTreeMap<String, String>,
+    /// The limits of the user's `[expect]`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limits: Vec<Expectation>,
     /// The runs in the order of the seeds.
     pub runs: Vec<RunSummary>,
 }
@@ -214,7 +221,9 @@ impl Configuration {
     /// Whether no number can make it a good choice. A quantile can hide a cluster that stays down, and a program that has
     /// failed no longer notices an outage.
     pub(crate) fn is_ruled_out(&self) -> bool {
-        self.failed_seeds() > 0 || !self.unrecovered_seeds().is_empty()
+        self.failed_seeds() > 0
+            || !self.unrecovered_seeds().is_empty()
+            || self.judged_by_limits() == Judgement::Missed
     }
 }
 
@@ -225,10 +234,13 @@ const fn is_dead_end(issue: Issue<'_>) -> bool {
         Issue::Broken(_) | Issue::NotJudged(_) | Issue::Interrupted | Issue::ProgramFailed(_) => {
             false
         }
-        // A sweep tries bad values on purpose, and its objectives replace what the drill expects.
-        Issue::RefusedReplica | Issue::UnexpectedOutage(_) | Issue::Step(..) | Issue::Limit(_) => {
-            false
-        }
+        // See `limits.rs`.
+        Issue::Limit(_) | Issue::Caveat(_) => false,
+        // A sweep tries bad values on purpose.
+        Issue::RefusedReplica
+        | Issue::UnexpectedOutage(_)
+        | Issue::UnexpectedLoss(_)
+        | Issue::Step(..) => false,
     }
 }
 
@@ -349,7 +361,7 @@ impl Sweep {
         let index = self.advice.recommended().unwrap_or(self.base);
         let configuration = self.data.configurations.get(index);
         let runs = configuration.into_iter().flat_map(|it| &it.runs);
-        distinct(runs.flat_map(|run| &run.assumed).map(String::as_str))
+        distinct(runs.flat_map(|run| run.notes()).map(String::as_str))
     }
 
     /// The overall result: whether every run was valid, and whether some configuration meets the
@@ -375,7 +387,7 @@ impl Sweep {
             Judgement::Missed => DrillOutcome::ExpectationMissed,
         });
         let unusable = self.data.rules_out_all();
-        runs.chain([best])
+        runs.chain([best, self.data.outcome_of_limits()])
             .chain(unusable.then_some(DrillOutcome::ExpectationMissed))
             .max()
             .unwrap_or(DrillOutcome::Pass)

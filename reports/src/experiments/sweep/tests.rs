@@ -93,6 +93,7 @@ pub(crate) fn data(
             .collect(),
         engine: "redis-7.0".into(),
         config: BTreeMap::new(),
+        limits: Vec::new(),
         runs: runs(&indexes),
         value_indexes: indexes,
     });
@@ -101,6 +102,7 @@ pub(crate) fn data(
         schema_version: SCHEMA_VERSION,
         kind: Kind::Sweep,
         drill: "by-hand".into(),
+        not_applied: Vec::new(),
         question: None,
         world: "event".into(),
         seeds: configurations[0].runs.iter().map(|run| run.seed).collect(),

@@ -1,6 +1,7 @@
 //! What clients saw: times without a successful operation.
 
 mod holds;
+mod own_waits;
 mod replies;
 
 use redrill_node::SlotRange;
@@ -245,10 +246,20 @@ impl History<'_> {
     /// The longest time from an attempt to the next success in its shard, whether that had an outage or not. Gaps are only
     /// measured around outages and failures, and a client that hangs may have neither.
     pub(crate) fn longest_wait(&self, is_write: bool) -> Option<Length> {
+        let waits = self
+            .waits(is_write)
+            .filter(|wait| wait.from_us < self.times.healed_us());
+        waits
+            .map(|wait| self.times.length(wait))
+            .reduce(Length::longer)
+    }
+
+    /// For each operation, the time since the first attempt after the last success in its shard.
+    fn waits(&self, is_write: bool) -> impl Iterator<Item = Span> {
         let clients = &self.clients;
         let all = clients.all(is_write);
         let mut streaks = FxHashMap::default();
-        let waits = all.iter().filter_map(|operation| {
+        all.iter().map(move |operation| {
             let streak = streaks
                 .entry(clients.routes.shard(operation.slot))
                 .or_insert(Streak::after(0));
@@ -261,10 +272,8 @@ impl History<'_> {
             if operation.is_ok() {
                 *streak = Streak::after(operation.at_us);
             }
-            (from_us < self.times.healed_us())
-                .then(|| self.times.length(Span::new(from_us, waited.to_us)))
-        });
-        waits.reduce(Length::longer)
+            Span::new(from_us, waited.to_us.max(from_us))
+        })
     }
 
     /// The longest time between two successes around a window, which no gap there can exceed. `None` if the second one is

@@ -101,6 +101,7 @@ impl Definition {
             Measure::LostAckedWrites => {
                 new(&[Operations], Run(|it| Some(it.lost_acked_writes as f64)))
             }
+            Measure::Loss => new(&[Operations], Run(|run| Some(run.loss_ms()))).not_compared(),
             Measure::FalseFailovers => {
                 new(&[Drill, Roles], Run(|it| Some(it.false_failovers as f64)))
             }

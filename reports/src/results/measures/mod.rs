@@ -12,6 +12,7 @@ mod bus;
 mod definitions;
 mod failovers;
 mod late_programs;
+mod loss;
 mod lower_bounds;
 mod meanwhile;
 mod mistakes;
@@ -50,6 +51,7 @@ use crate::statistics::quantile;
 pub use aftermath::{Aftermath, Problem};
 pub(crate) use definitions::{Definition, Scope};
 pub use failovers::{Failover, FailoverHow};
+pub use loss::{Extent, ShardLoss};
 pub use lower_bounds::Value;
 pub use mistakes::Mistakes;
 pub use old_data::lost_unsaved;
@@ -118,8 +120,10 @@ pub struct Measures {
     /// The same by cause and reason, with the names of the nodes. Most frequent first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<LossGroup>,
-    /// The shards that have lost their data from before the run, by their masters at the start. Only a drill with a
-    /// `preload` step can show that.
+    /// The same by shard and event, the worst first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shard_losses: Vec<ShardLoss>,
+    /// The shards that have lost all their data, by their masters at the start.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_shards: Vec<String>,
     /// Number of keys that are gone because of `maxmemory`, if there are any. Their writes do not count as lost.
@@ -147,9 +151,6 @@ pub struct Measures {
     /// For the measures that the log shows only in part: see [`Sample::upper_bound`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) upper_bounds: BTreeMap<Measure, f64>,
-    /// A warning, if a limit is met only because it is about all clients together.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) hidden_miss: Option<String>,
     /// One for each outage, each group of lost writes, and the first broken invariant. Sweeps have none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stories: Vec<Story>,
@@ -257,6 +258,15 @@ impl Measures {
         let mut lower_bounds = lower_bounds::of(history, findings, &tally.availability, is_down);
         let log = stories::Log::new(history);
         let (outages, tales) = outages::all(history, &log, findings);
+        let shard_losses = loss::with_old_data(
+            stories::losses_by_shard(&log, &findings.ledger.lost),
+            old_data::lost_shards(history),
+        );
+        let explained: u64 = shard_losses.iter().map(|loss| loss.writes).sum();
+        if explained < findings.ledger.lost.len() as u64 {
+            let why = "the log does not show which event lost some writes";
+            lower_bounds.insert(Measure::Loss, why.to_owned());
+        }
         let stale_reads = tally.stale_reads(trace, findings, &mut lower_bounds);
         let failovers = failovers::all(history);
         let load_end_us = times.load_end_us();
@@ -303,7 +313,8 @@ impl Measures {
                 .map(|(cause, number)| (cause.code().to_owned(), number as u64))
                 .collect(),
             losses: findings.ledger.groups(),
-            lost_shards: old_data::lost_shards(trace),
+            lost_shards: loss::lost_shards(&shard_losses),
+            shard_losses,
             operations,
             programs,
             stale_reads,

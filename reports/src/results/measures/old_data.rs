@@ -1,4 +1,5 @@
-//! Shards that have lost the data from before the run. Only drills with a `preload` step have such data.
+//! Shards that have lost the data from before the run. `[data]` and a `preload` step give them such data. A shard
+//! whose nodes never return has lost whatever it had.
 
 use std::collections::BTreeSet;
 
@@ -7,29 +8,85 @@ use redrill_sim::scenario::old_keys::{OldKey, old_keys};
 use redrill_sim::state::NodeState;
 use redrill_sim::trace::{Event, NodeNumber, Phase, Trace};
 
+use super::Extent;
 use crate::diagnostics::{Sentence, sentence};
+use crate::history::History;
 
 impl super::Measures {
-    /// [`Self::lost_shards`] as a sentence.
+    /// Those of [`Self::lost_shards`] that had data from before the run.
     #[must_use]
     pub fn lost_shards_text(&self) -> Option<Sentence> {
-        let shards = &self.lost_shards;
+        let has_old_data = |shard: &&String| {
+            let losses = self
+                .shard_losses
+                .iter()
+                .filter(|loss| loss.shard == **shard);
+            losses.map(|loss| loss.extent).max() != Some(Extent::AllKeys)
+        };
+        let shards: Vec<String> = self
+            .lost_shards
+            .iter()
+            .filter(has_old_data)
+            .cloned()
+            .collect();
         let noun = if shards.len() == 1 { "shard" } else { "shards" };
         (!shards.is_empty()).then(|| {
             sentence!(
-                "All keys of {noun} {} were deleted, also those from before the drill.",
-                Sentence::nodes(shards)
+                "All keys of {noun} {} were lost, also those from before the drill.",
+                Sentence::nodes(&shards)
             )
         })
     }
 }
 
 /// The names of their masters at the start.
-pub(super) fn lost_shards(trace: &Trace) -> Vec<String> {
-    let masters = masters_without(trace, OldKey::digest).into_iter();
+pub(super) fn lost_shards(history: &History<'_>) -> Vec<String> {
+    let trace = history.trace;
+    let preloaded = masters_without(trace, OldKey::digest).into_iter();
+    let mut shards: BTreeSet<usize> = preloaded.collect();
+    let masters = empty_or_gone(history).into_iter();
+    shards.extend(masters.map(|master| usize::from(history.slots.shard(master))));
+    let nodes = shards.into_iter().map(|shard| &trace.header.nodes[shard]);
+    let first_masters = nodes.filter(|node| !node.slots.is_empty());
+    first_masters.map(|node| node.name.clone()).collect()
+}
+
+/// The last masters of the shards that lack their `[data]` at the end, or of which no node ever returns.
+fn empty_or_gone(history: &History<'_>) -> Vec<NodeNumber> {
+    let trace = history.trace;
+    let events = trace.records.iter().rev().map(|record| &record.event);
+    let (mut masters, mut gone) = (Vec::new(), Vec::new());
+    for event in events.take_while(|event| !matches!(event, Event::State(_))) {
+        if let Event::LacksColdData { node } = *event {
+            masters.push(node);
+        } else if let Event::Gone { node } = *event {
+            gone.push(node);
+        }
+    }
+    // A reshard moves slots without `[data]`, so only a master with slots of its own shard must have some.
+    masters.retain(|&master| {
+        let shard = history.slots.shard(master);
+        let mut own = trace.header.nodes[usize::from(shard)].slots.iter();
+        own.any(|range| {
+            let end_us = history.times.ended_us;
+            history.slots.shard_of_slot(range.first, end_us) == Some(shard)
+        })
+    });
+    masters.extend(gone.iter().filter(|node| {
+        history
+            .nodes
+            .absences(**node)
+            .last()
+            .is_some_and(|absence| {
+                !absence.slots.is_empty()
+                    && !history.was_replaced(absence, u64::MAX)
+                    && absence
+                        .replicas
+                        .iter()
+                        .all(|replica| gone.contains(replica))
+            })
+    }));
     masters
-        .map(|it| trace.header.nodes[it].name.clone())
-        .collect()
 }
 
 /// The masters at the start of the shards that have lost what they had not saved before the run.

@@ -4,21 +4,19 @@
 //! another pass over the log for each part.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use redrill_sim::checkers::Findings;
 use redrill_sim::scenario::subject::{Clients, Subject};
-use redrill_sim::scenario::{Comparison, Expectation, Measure, Per, Statistic};
+use redrill_sim::scenario::{Expectation, Measure, Per, Statistic};
 use redrill_sim::trace::{Event, Trace};
 use serde::{Deserialize, Serialize};
 
 use super::programs::{Exposure, OVERTAKEN};
 use super::{Measures, Value, count, own_figures};
-use crate::history::{History, Length, NOTABLE_US, Part};
-use crate::results::expectations::{ExpectationOutcome, evaluate_samples};
+use crate::history::{History, Length, NOTABLE_US, Part, ms};
 use crate::results::facts::OwnFigures;
-use crate::results::summary::measured;
 
 /// With whether it is about writes.
 pub(super) const GAPS: [(Measure, bool); 2] =
@@ -45,6 +43,9 @@ pub(crate) struct Sample {
     /// If some values are lower bounds: what none of them can have exceeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) upper_bound: Option<f64>,
+    /// Of the gap of programs: see [`History::longest_own_wait_us`], by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) own_waits_ms: BTreeMap<String, f64>,
 }
 
 impl Sample {
@@ -97,6 +98,7 @@ impl Sample {
             self.upper_bound = most.is_finite().then_some(most);
         }
         self.values.extend(other.values);
+        self.own_waits_ms.extend(other.own_waits_ms);
         self.ceiling = self
             .ceiling
             .zip(other.ceiling)
@@ -114,6 +116,7 @@ impl Measures {
             subject: Subject::default(),
             ceiling: self.ceilings.get(&measure).copied(),
             upper_bound: self.upper_bounds.get(&measure).copied(),
+            own_waits_ms: BTreeMap::new(),
         }
     }
 
@@ -132,6 +135,13 @@ impl Measures {
             Some((_, is_write)) => longest(is_write).map(Length::ms),
             None => Some(0.0),
         }
+    }
+
+    /// The longest gap of a program that a limit is about, counted from when it could reach a serving master again, ms.
+    #[must_use]
+    pub fn own_gap_ms(&self, limit: &Expectation, program: &str) -> Option<f64> {
+        let sample = self.limited.get(&limit.text)?;
+        sample.own_waits_ms.get(program).copied()
     }
 
     /// For the limit with this text.
@@ -162,10 +172,6 @@ pub(super) fn add(measures: &mut Measures, history: &History<'_>, findings: &Fin
             let sample = parts.sample(limit, &limit.subject);
             measures.limited.insert(limit.text.clone(), sample);
         }
-        if measures.hidden_miss.is_none() {
-            let together = measures.sample_for(limit.measure, &limit.text);
-            measures.hidden_miss = parts.hidden_miss(limit, together);
-        }
     }
     if let Some(facts) = measures.facts_mut() {
         facts.programs = parts.own_figures();
@@ -183,6 +189,8 @@ struct MeasuredPart {
     measures: Measures,
     /// The longest, by the gap for which it counts.
     waits: LiteMap<Measure, Length>,
+    /// If the part is one program: see [`History::longest_own_wait_us`].
+    own_waits_us: LiteMap<Measure, u64>,
     /// The measures of a program for which it had done its work before the first fault.
     untested: LiteMap<Measure, &'static str>,
     /// If the part is one program, and that has sent a command.
@@ -193,6 +201,13 @@ impl Parts<'_> {
     fn sample(&mut self, limit: &Expectation, subject: &Subject) -> Sample {
         let found = if subject.clients == Some(Clients::EachProgram) {
             let programs = self.tested_programs(limit.measure, subject);
+            if programs.is_empty() && self.holds_for_all_too(limit) {
+                return Sample {
+                    subject: subject.clone(),
+                    ceiling: Some(0.0),
+                    ..Sample::default()
+                };
+            }
             let each = programs.iter().map(|program| self.sample(limit, program));
             let has_one_value =
                 limit.measure.per() == Per::Run && limit.statistic != Statistic::Count;
@@ -206,6 +221,12 @@ impl Parts<'_> {
             subject: subject.clone(),
             ..Sample::default()
         })
+    }
+
+    /// Then it is tested, also if no program sends a command that it is about.
+    fn holds_for_all_too(&self, limit: &Expectation) -> bool {
+        let mut limits = self.trace.limits().iter();
+        limits.any(|other| other.measure == limit.measure && other.subject.clients.is_none())
     }
 
     fn part(&mut self, subject: &Subject) -> Option<&MeasuredPart> {
@@ -239,40 +260,6 @@ impl Parts<'_> {
         });
         if tested.is_empty() { all } else { tested }
     }
-
-    /// The other clients can end the gap of a program that hangs.
-    fn hidden_miss(&mut self, limit: &Expectation, together: Sample) -> Option<String> {
-        let clients = &self.trace.header.clients;
-        let may_hide = limit.measure.is_of_client()
-            && matches!(limit.comparison, Comparison::Less | Comparison::LessOrEqual)
-            && together.subject.clients.is_none()
-            && clients.iter().any(|client| client.is_program);
-        let each = Subject {
-            clients: Some(Clients::EachProgram),
-            ..together.subject.clone()
-        };
-        if !may_hide || evaluate_samples(limit, &[together]).outcome != ExpectationOutcome::Met {
-            return None;
-        }
-        let alone = self.sample(limit, &each);
-        let Some(Clients::Named(name)) = alone.subject.clients.clone() else {
-            return None;
-        };
-        if let Some(why) = alone
-            .why_incomplete
-            .as_ref()
-            .filter(|_| GAPS.iter().any(|(gap, _)| *gap == limit.measure))
-        {
-            return Some(format!(
-                "`{}` is met by all clients together, but the gap of your code is unknown: {why}.",
-                limit.text
-            ));
-        }
-        let result = evaluate_samples(limit, &[alone]);
-        (result.outcome == ExpectationOutcome::Missed).then(|| format!(
-"`{}` is met only by all clients together: {name} by itself has {}. To limit that, put it under [expect.client.{name}].",
-limit.text, measured(&result)))
-    }
 }
 
 /// The programs with the operations that a measure is about. A load generator has none, and a reader no write.
@@ -282,6 +269,9 @@ fn programs_for(
     subject: &Subject,
 ) -> impl Iterator<Item = Subject> {
     let unfit = [
+        (Measure::WriteGap, false),
+        (Measure::CatchUpTime, false),
+        (Measure::ReadGap, true),
         (Measure::WriteUnavailability, false),
         (Measure::LostAckedWrites, false),
         (Measure::ReadUnavailability, true),
@@ -316,6 +306,9 @@ fn part_of<'t>(trace: &'t Trace, subject: &Subject) -> Option<Part<'t>> {
             .zip(&header.clients)
             .find(|(_, client)| client.name == *name)?;
         part.client = Some(number);
+    }
+    if subject.clients == Some(Clients::OfDrill) {
+        part.without_programs = Some(&header.clients);
     }
     if let Some(name) = &subject.shard {
         part.slots = Some(&header.nodes.iter().find(|node| node.name == *name)?.slots);
@@ -383,6 +376,8 @@ impl MeasuredPart {
                     .filter(|failover| failover.is_false),
             );
             measures.outages.retain(|outage| outage.shard == *shard);
+            measures.shard_losses.retain(|loss| loss.shard == *shard);
+            measures.lost_shards.retain(|lost| lost == shard);
         }
         let mut waits = LiteMap::new();
         for (gap, is_write) in GAPS.into_iter().filter(|_| !part.is_whole()) {
@@ -396,6 +391,10 @@ impl MeasuredPart {
                 measures.lower_bounds.insert(gap, SILENT.to_owned());
             }
         }
+        let own_waits_us = GAPS
+            .into_iter()
+            .filter_map(|(gap, is_write)| Some((gap, history.longest_own_wait_us(is_write)?)))
+            .collect();
         let untested = untested(&history, &measures);
         for (measure, why) in untested.iter() {
             measures.lower_bounds.insert(*measure, (*why).to_owned());
@@ -403,6 +402,7 @@ impl MeasuredPart {
         Some(Self {
             measures,
             waits,
+            own_waits_us,
             untested,
             own_figures,
         })
@@ -413,6 +413,11 @@ impl MeasuredPart {
             subject: subject.clone(),
             ..self.measures.sample(limit.measure)
         };
+        if let Some(Clients::Named(name)) = &subject.clients
+            && let Some(us) = self.own_waits_us.get(&limit.measure)
+        {
+            sample.own_waits_ms.insert(name.clone(), ms(*us));
+        }
         let wait = self.waits.get(&limit.measure).copied();
         sample.ceiling = self.measures.ceiling(limit.measure, |_| wait);
         let counts = |wait: &Length| {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::checkers::{Invariant, RuleResult};
-use redrill_sim::scenario::{Measure, Statistic, Unit};
+use redrill_sim::scenario::{DEFAULT_LOSS_MS, Measure, Statistic, Unit};
 use rustc_hash::FxHashMap;
 
 use super::assessment::Assessment;
@@ -194,17 +194,19 @@ impl Assessment<'_> {
         } else {
             return None;
         };
-        let limit = if self.limits_losses {
-            "which the limits of the drill allow"
+        let limit = if self.has_normal_loss() {
+            "no more than a normal failover loses"
         } else {
-            "and the drill has no limit for that"
+            "which the drill allows"
         };
         Some(format!("{what} lost, {limit}"))
     }
 
-    /// The same, unless the drill has a limit for lost writes.
+    /// Whether writes were lost, and only the default decides about that.
     #[must_use]
-    pub fn unlimited_loss(&self) -> Option<String> {
-        self.allowed_loss().filter(|_| !self.limits_losses)
+    pub fn has_normal_loss(&self) -> bool {
+        let has_lost = self.measures().any(|run| run.lost_acked_writes > 0);
+        let loss = self.statistic(Measure::Loss, Statistic::Max);
+        has_lost && !self.limits_losses && loss.value <= DEFAULT_LOSS_MS
     }
 }

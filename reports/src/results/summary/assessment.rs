@@ -6,11 +6,11 @@
 use std::cmp::Reverse;
 use std::fmt;
 
-use redrill_sim::scenario::Measure;
+use redrill_sim::scenario::caveat::Caveat;
 
 use super::{BrokenRule, DrillOutcome, PASSED, RunSummary, Summary};
 use crate::results::expectations::{EvaluatedExpectation, EvaluatedStep, ExpectationOutcome};
-use crate::results::measures::Measures;
+use crate::results::measures::{Measures, ShardLoss};
 
 /// The sentence that a list of [`RunSummary`] has about an issue. The list decides the kind of the issue, and
 /// the sentence can only be shown.
@@ -32,6 +32,9 @@ pub enum Issue<'a> {
     RefusedReplica,
     ProgramFailed(Shown<'a>),
     UnexpectedOutage(Shown<'a>),
+    /// The drill has no limit for it, and it exceeds what a normal failover loses.
+    UnexpectedLoss(&'a ShardLoss),
+    Caveat(&'a Caveat),
     /// The `expect` of a step was missed, or the step did not run. With its number in the file.
     Step(&'a EvaluatedStep, u32),
     /// A limit of `[expect]` was missed, or the values do not decide it.
@@ -40,7 +43,14 @@ pub enum Issue<'a> {
     NotJudged(Shown<'a>),
 }
 
-impl Issue<'_> {
+impl<'a> Issue<'a> {
+    pub(super) const fn caveat(self) -> Option<&'a Caveat> {
+        let Self::Caveat(caveat) = self else {
+            return None;
+        };
+        Some(caveat)
+    }
+
     #[must_use]
     pub fn outcome(self) -> DrillOutcome {
         match self {
@@ -48,10 +58,11 @@ impl Issue<'_> {
             Self::NotRecovered
             | Self::RefusedReplica
             | Self::ProgramFailed(_)
-            | Self::UnexpectedOutage(_) => DrillOutcome::ExpectationMissed,
+            | Self::UnexpectedOutage(_)
+            | Self::UnexpectedLoss(_) => DrillOutcome::ExpectationMissed,
             Self::Step(step, _) => step.outcome.into(),
             Self::Limit(limit) => limit.outcome.into(),
-            Self::Interrupted | Self::NotJudged(_) => DrillOutcome::Inconclusive,
+            Self::Interrupted | Self::NotJudged(_) | Self::Caveat(_) => DrillOutcome::Inconclusive,
         }
     }
 
@@ -63,10 +74,12 @@ impl Issue<'_> {
             Self::RefusedReplica => (2, 0),
             Self::ProgramFailed(_) => (3, 0),
             Self::UnexpectedOutage(_) => (4, 0),
+            Self::UnexpectedLoss(_) => (4, 1),
             Self::Interrupted => (5, 0),
             Self::NotJudged(_) => (6, 0),
             Self::Step(_, number) => (7, number as usize),
             Self::Limit(limit) => (8, limit.line),
+            Self::Caveat(caveat) => (9, caveat.kind as usize),
         };
         (Reverse(self.outcome()), rank, which)
     }
@@ -106,6 +119,8 @@ impl RunSummary {
                 .iter()
                 .map(|step| Issue::Step(step, self.number_of_step(step.step))),
         );
+        issues.extend(self.unexpected_loss.iter().map(Issue::UnexpectedLoss));
+        issues.extend(self.caveats.iter().map(Issue::Caveat));
         issues.retain(|issue| issue.outcome() != DrillOutcome::Pass);
         issues.sort_by_key(|issue| issue.key());
         issues
@@ -172,9 +187,7 @@ impl<'a> Assessment<'a> {
         Self {
             runs,
             issues,
-            limits_losses: limits
-                .iter()
-                .any(|limit| limit.measure == Measure::LostAckedWrites),
+            limits_losses: limits.iter().any(|limit| limit.measure.is_of_lost_writes()),
             limits: limits.len(),
             unmet: unmet.cloned().collect(),
         }
@@ -215,12 +228,10 @@ impl<'a> Assessment<'a> {
             Some(Issue::UnexpectedOutage(_)) => "the drill does not expect this outage",
             Some(Issue::Step(..) | Issue::Limit(_)) if is_missed => "an expectation was missed",
             Some(Issue::Step(..) | Issue::Limit(_)) => "an expectation could not be decided",
+            Some(Issue::UnexpectedLoss(_)) => "the drill does not expect this loss",
+            Some(Issue::Caveat(_)) => "the run does not prove its limits",
             Some(Issue::Interrupted) => "not all seeds ran",
             Some(Issue::NotJudged(_)) => "not every run could be judged",
-            // Such clients break no promise of the servers, but must not go unnoticed.
-            None if self.measures().any(Measures::has_lost_clients) => {
-                "no invariant was broken, but clients did not find all nodes"
-            }
             None if self
                 .measures()
                 .flat_map(|run| &run.programs)

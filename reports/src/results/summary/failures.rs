@@ -12,6 +12,7 @@ use crate::results::expectations::{
     EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, range,
 };
 use crate::results::measures::Value;
+use crate::results::words::{paragraph, verdict};
 use crate::text::{bound, counted};
 
 /// A problem of one run or of all runs.
@@ -95,6 +96,12 @@ impl Issue<'_> {
                 (None, Some(_)) => format!("{}: measured {}", limit.text, measured(limit)),
                 (None, None) => format!("{}: there are no values", limit.text),
             },
+            Self::UnexpectedLoss(loss) => paragraph(&verdict::unexpected_loss(loss, true)),
+            Self::Caveat(caveat) => format!(
+                "{} {}",
+                caveat.words,
+                verdict::how_to_accept(&[caveat.kind]).text
+            ),
             Self::Interrupted => "the run was interrupted".into(),
             Self::ProgramFailed(words) | Self::UnexpectedOutage(words) | Self::NotJudged(words) => {
                 words.to_string()

@@ -109,7 +109,7 @@ impl Summary {
         let result = match self.outcome {
             DrillOutcome::Pass => &assessment
                 .allowed_loss()
-                .map_or_else(|| "passed".to_owned(), |loss| format!("passed, but {loss}")),
+                .map_or_else(|| "passed".to_owned(), |loss| format!("passed; {loss}")),
             DrillOutcome::Inconclusive => "inconclusive",
             DrillOutcome::ExpectationMissed => "**missed**",
             DrillOutcome::InvariantBroken => "**broken**",

@@ -3,6 +3,7 @@
 mod answer;
 mod answers;
 mod assessment;
+mod caveats;
 mod details;
 mod failures;
 mod faultless;
@@ -19,6 +20,7 @@ use std::collections::BTreeMap;
 use redrill_node::UnknownServer;
 use redrill_sim::TraceHash;
 use redrill_sim::checkers::{Findings, Invariant, NotChecked, RuleResult, Verdict};
+use redrill_sim::scenario::caveat::Caveat;
 use redrill_sim::scenario::{Expectation, Expected, Measure, Scenario, Statistic, Unit};
 use redrill_sim::trace::{Evidence, Header, SIMULATION, Trace};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -28,7 +30,7 @@ use crate::results::expectations::{
     EvaluatedExpectation, EvaluatedStep, ExpectationOutcome, evaluate, evaluate_steps, summarize,
     values,
 };
-use crate::results::measures::{Measures, Value};
+use crate::results::measures::{Measures, ShardLoss, Value};
 pub use crate::results::words::{Said, rows::Reader};
 pub use crate::statistics::Quantiles;
 pub use answer::{Answer, Asker, Label};
@@ -110,14 +112,20 @@ pub struct RunSummary {
     /// Outages that lasted for the node-timeout without a failover, although no step expects that.
     #[serde(default)]
     pub unexpected_outages: Vec<String>,
+    /// The worst loss above the default for which the drill has no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unexpected_loss: Option<ShardLoss>,
+    /// What keeps the run from proving its limits, and the drill does not accept.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caveats: Vec<Caveat>,
     /// Errors and panics of the user's own clients, and those that did not work.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub client_errors: Vec<String>,
     /// Why the run was aborted, if it was.
     pub error: Option<String>,
-    /// Settings that the drill does not have, if the result depends on them.
+    /// See [`Self::notes`]. Only [`Self::note`] adds one, so that none can weaken a PASS.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub assumed: Vec<String>,
+    assumed: Vec<String>,
     /// See [`Summary::unknown_servers`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_servers: Vec<UnknownServer>,
@@ -309,6 +317,11 @@ impl RunSummary {
                 evaluate_steps(&expected.steps, &measures)
             }),
             unexpected_outages,
+            unexpected_loss: expected
+                .and_then(|expected| measures.unexpected_loss(expected).cloned()),
+            caveats: expected.map_or_else(Vec::new, |expected| {
+                caveats::of(expected, trace, findings, &measures)
+            }),
             client_errors: programs.flat_map(|it| it.failures.clone()).collect(),
             error: None,
             measures: Some(measures),
@@ -334,6 +347,8 @@ impl RunSummary {
             unknowns: Vec::new(),
             steps_expected: Vec::new(),
             unexpected_outages: Vec::new(),
+            unexpected_loss: None,
+            caveats: Vec::new(),
             client_errors: Vec::new(),
             error: Some(error),
             assumed: Vec::new(),
@@ -395,7 +410,7 @@ impl Summary {
             world: world.to_owned(),
             engine: scenario.nodes_in_words(),
             config: scenario.config_text.clone(),
-            ..Self::of_runs(&scenario.expectations, invocation, runs)
+            ..Self::of_runs(&scenario.limits(), invocation, runs)
         }
     }
 
@@ -455,7 +470,7 @@ impl Summary {
     /// The summary without the description of the drill.
     fn of_runs(limits: &[Expectation], invocation: &Invocation, runs: Vec<RunSummary>) -> Self {
         let seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
-        let expectations = with_aborted(&runs, |all| evaluate(limits, all));
+        let expectations = evaluate_runs(limits, &runs);
         let quantiles = quantiles(&measures_of(&runs));
         let verdict = runs
             .iter()
@@ -490,6 +505,14 @@ pub(crate) fn measures_of(runs: &[RunSummary]) -> Vec<&Measures> {
     runs.iter()
         .filter_map(|run| run.measures.as_ref())
         .collect()
+}
+
+/// The results of limits over all runs together.
+pub(crate) fn evaluate_runs(
+    limits: &[Expectation],
+    runs: &[RunSummary],
+) -> Vec<EvaluatedExpectation> {
+    with_aborted(runs, |all| evaluate(limits, all))
 }
 
 /// Calls `look` with the measures of all runs. Those of an aborted run are unknown.

@@ -16,6 +16,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         Expectation {
             measure,
             subject: Default::default(),
+            author: Default::default(),
             statistic,
             comparison,
             bound,
@@ -48,6 +49,9 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         cold_bytes: 0,
         config: Config::default(),
         config_text: BTreeMap::from([("cluster-node-timeout".into(), "2000".into())]),
+        has_workload: true,
+        allowed: Default::default(),
+        caveats: Vec::new(),
         workload: Workload {
             clients: Vec::new(),
             keys: Keys::Unique,

@@ -5,7 +5,8 @@ use redrill_sim::trace::NodeNumber;
 use super::lead::share;
 use super::{Names, Said, list, plural, was};
 use crate::results::facts::WhyLost;
-use crate::text::{counted, grouped};
+use crate::results::measures::ShardLoss;
+use crate::text::{counted, grouped, short_time};
 
 pub(crate) fn count(writes: u64, may_be_more: bool) -> Said {
     let least = if may_be_more { "At least " } else { "" };
@@ -13,6 +14,31 @@ pub(crate) fn count(writes: u64, may_be_more: bool) -> Said {
         "{least}{} {} acknowledged and then lost.",
         counted(writes, "write"),
         was(writes)
+    )
+}
+
+pub(crate) fn span(loss: &ShardLoss) -> Said {
+    say!(
+        "{}'s shard lost {} of acknowledged writes.",
+        loss.shard,
+        short_time(loss.span_ms)
+    )
+}
+
+/// If the run has lost nothing else.
+pub(crate) fn span_and_count(loss: &ShardLoss) -> Said {
+    say!(
+        "{}'s shard lost {} of acknowledged writes ({}).",
+        loss.shard,
+        short_time(loss.span_ms),
+        grouped(loss.writes)
+    )
+}
+
+pub(crate) fn span_in_runs(worst: &ShardLoss) -> Said {
+    say!(
+        "A shard lost up to {} of acknowledged writes.",
+        short_time(worst.span_ms)
     )
 }
 

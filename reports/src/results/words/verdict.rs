@@ -1,12 +1,14 @@
 //! Why a drill has passed, or has not.
 
 use redrill_sim::checkers::Invariant;
-use redrill_sim::scenario::StepExpectation;
+use redrill_sim::scenario::caveat::CaveatKind;
+use redrill_sim::scenario::{DEFAULT_LOSS_MS, StepExpectation};
 
 use super::lead::share;
-use super::{Names, Said, list};
+use super::{Names, Said, exact_time, list, losses};
 use crate::results::expectations::EvaluatedStep;
 use crate::results::facts::{Accepted, Scope, Unanswered, Unexpected};
+use crate::results::measures::{Extent, ShardLoss};
 use crate::text::counted;
 
 pub(crate) fn passed(limits: usize) -> Said {
@@ -19,22 +21,42 @@ pub(crate) fn passed(limits: usize) -> Said {
     say!("{met}, and the checks of elections, slot coverage and data found no bug.")
 }
 
-pub(crate) fn passed_with_loss(has_limit: bool) -> Said {
-    if has_limit {
-        say!("The limits of the drill allow this loss.")
+pub(crate) fn allowed_loss() -> Said {
+    say!("The drill allows this loss.")
+}
+
+pub(crate) fn normal_loss() -> Said {
+    say!(
+        "A normal failover loses at most {} of writes.",
+        exact_time(DEFAULT_LOSS_MS as u64 * 1000)
+    )
+}
+
+/// `is_alone`: no lead has said what was lost.
+pub(crate) fn unexpected_loss(loss: &ShardLoss, is_alone: bool) -> Vec<Said> {
+    let (what, limit) = if loss.extent == Extent::SomeWrites {
+        // Other seeds lose a little more.
+        let seconds = (1.15 * loss.span_ms / 1000.0).ceil();
+        (losses::span(loss), format!("max < {seconds}s"))
     } else {
-        say!(
-            "Only because the drill allows lost writes. To forbid them, add lost-acked-writes = \"max == 0\" to its [expect]."
-        )
-    }
+        (losses::all_keys(&[&loss.shard]), "any".to_owned())
+    };
+    let how =
+        say!("If the drill is meant to show this loss, add loss = \"{limit}\" to its [expect].");
+    is_alone
+        .then_some(what)
+        .into_iter()
+        .chain([normal_loss(), how])
+        .collect()
+}
+
+pub(crate) fn how_to_accept(kinds: &[CaveatKind]) -> Said {
+    let words: Vec<&str> = kinds.iter().map(|kind| kind.word()).collect();
+    say!("If that is intended, add accept = {words:?} at the top of the drill.")
 }
 
 pub(crate) fn no_verdict_of_program() -> Said {
     say!("But your program gave no verdict.")
-}
-
-pub(crate) fn lost_clients() -> Said {
-    say!("But clients did not find all nodes.")
 }
 
 pub(crate) fn broken(code: Invariant, words: &str) -> Said {

@@ -19,6 +19,7 @@ fn repeated_by(trace: &Trace, command: &str) -> String {
     let expectations = [Expectation {
         measure: Measure::FailoverTime,
         subject: Default::default(),
+        author: Default::default(),
         statistic: Statistic::Max,
         comparison: Comparison::Less,
         bound: 3000.0,

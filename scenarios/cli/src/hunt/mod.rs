@@ -58,7 +58,7 @@ pub(crate) struct HuntArguments {
     /// Search for the faults with which this program fails, for example 'python service.py'. They are aimed at its
     /// commands.
     #[arg(long, value_name = "COMMAND", conflicts_with_all = ["engine", "baseline", "baseline_server"])]
-    client: Vec<String>,
+    pub(crate) client: Vec<String>,
     /// With --client: override a value of the drill, for example config.cluster-node-timeout=5000.
     #[arg(long, value_name = "PATH=VALUE", requires = "client")]
     set: Vec<String>,
@@ -126,6 +126,7 @@ impl HuntArguments {
         Wanted {
             own: self.drill.as_mut(),
             out: Some(&self.out),
+            takes_both: false,
             ..Wanted::of(&mut self.cluster)
         }
     }

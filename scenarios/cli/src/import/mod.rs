@@ -54,7 +54,7 @@ pub(crate) struct SourceArguments {
     /// --cluster check or --cluster call, or a nodes.conf; - reads standard input. Prompts and other text around the
     /// nodes are ignored.
     #[arg(value_name = "HOST:PORT|FILE", required_unless_present = "kubernetes")]
-    source: Option<PathBuf>,
+    pub(crate) source: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) kubernetes: KubernetesArguments,
     /// A redis.conf, the servers' command line, or the saved output of CONFIG GET or INFO, of one node or of
@@ -94,6 +94,21 @@ impl SourceArguments {
         let words = self.access.for_cli(None);
         (!words.is_empty())
             .then(|| format!("operations.cli-options={}", serde_json::Value::from(words)))
+    }
+
+    /// If the source is a drill, a copy with the settings of `--config` takes its place.
+    pub(crate) fn add_config_to_drill(&mut self, out: &Path) -> Result<(), Exit> {
+        if let Some(drill) = self
+            .source
+            .as_mut()
+            .filter(|path| crate::cluster::is_toml(path))
+            && !self.config.is_empty()
+        {
+            let config = std::mem::take(&mut self.config);
+            *drill =
+                crate::cluster::with_config(drill, &config, self.engine.take(), true, Some(out))?;
+        }
+        Ok(())
     }
 
     /// The source, if it is a drill already.

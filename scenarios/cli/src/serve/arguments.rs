@@ -21,7 +21,7 @@ use crate::servers::ServerArguments;
 pub(crate) struct ServeArguments {
     /// The drill: a file, or a name from `redrill drills`.
     #[arg(value_name = "DRILL", value_parser = DrillPath, hide_possible_values = true)]
-    pub(super) drill: PathBuf,
+    pub(crate) drill: PathBuf,
     #[command(flatten)]
     pub(crate) cluster: ClusterArguments,
     /// The port of the first node; the others follow. 0: any free ports.

@@ -2,7 +2,7 @@
 //!
 //! ## upgrade-unsafe
 //!
-//! The simulated upgrade lost writes, or nodes did not start or sync, although the replicas came first. See
+//! The simulated upgrade lost more than 2 s of writes, or nodes did not start or sync, although the replicas came first. See
 //! [upgrades](engines.md#upgrades).
 //!
 //! ## upgrade-order
@@ -92,7 +92,7 @@ fn unsafe_way(severity: Severity, code: Code, way: &str, rollout: &Rollout) -> D
         )
     } else if !rollout.not_synced.is_empty() {
         format!("{way} leaves replicas without data")
-    } else if rollout.lost_acked_writes > 0 {
+    } else if rollout.loses_too_much {
         format!("{way} loses writes")
     } else {
         format!("{way} may lose writes")
@@ -108,6 +108,14 @@ fn sentence(rollout: &Rollout) -> String {
         Order::ReplicasFirst => "Replicas first",
         Order::MastersFirst => "Masters first",
     };
+    if rollout.is_safe() && rollout.lost_acked_writes > 0 {
+        return format!(
+            "{order}: safe. The restarts and the kill of a master afterwards lose up to {}, as a normal failover can. That \
+             kill stops a shard for up to {}.",
+            counted(rollout.lost_acked_writes, "write"),
+            short_time(rollout.coverage_gap_ms)
+        );
+    }
     if rollout.is_safe() {
         return format!(
             "{order}: safe. No write is lost in the restarts, or when a master is killed afterwards. That kill stops a shard \

@@ -11,7 +11,7 @@ use redrill_node::{Engine, ServerVersion};
 use redrill_reports::diagnostics::{Answer, Diagnostic};
 use redrill_reports::document::{Block, Screen, Section};
 use redrill_reports::measures::Value;
-use redrill_reports::summary::Summary;
+use redrill_reports::summary::{Asker, Assessment, DrillOutcome, Summary};
 use redrill_reports::sweep::compare::{Comparison, Results};
 use redrill_reports::table::{Side, Table};
 use redrill_reports::text::{counted, grouped, short_time};
@@ -31,7 +31,7 @@ use crate::sweep::Seeds;
 /// replicas first and with the masters first, and the way back to the old version. Also lists the known bugs that
 /// the new version fixes or adds.
 ///
-/// This is a report without a verdict: the exit code is 0 even if no order is safe. It is 3 if a node is down or
+/// The exit code is 100 if no order is safe, or if the drill fails with the new version. It is 3 if a node is down or
 /// out of sync.
 #[derive(Debug, clap::Args)]
 pub(crate) struct UpgradeArguments {
@@ -84,6 +84,7 @@ const NOTABLE_MS: f64 = 100.0;
 #[derive(Serialize)]
 struct Report<'a> {
     schema_version: u32,
+    outcome: DrillOutcome,
     drill: &'a str,
     from: &'a str,
     to: &'a str,
@@ -164,13 +165,30 @@ fn compare(
         from.name(),
         to.name()
     );
-    let answer = Answer::new(
-        found,
-        "The upgrade lost no write with the replicas first",
-        basis,
-    );
+    let calm = if rollouts[0].lost_acked_writes == 0 {
+        "The upgrade lost no write with the replicas first"
+    } else {
+        "The upgrade is safe with the replicas first"
+    };
+    let answer = Answer::new(found, calm, basis);
+    // A limit of the library describes one version.
+    let results = after
+        .scenario()
+        .limits()
+        .into_iter()
+        .zip(summaries[1].all_expectations());
+    let own: Vec<_> = results
+        .filter(|(limit, _)| limit.is_of_user())
+        .map(|(_, result)| result.clone())
+        .collect();
+    let with_new_version = Assessment::new(&summaries[1].runs, &own);
+    let outcome = rollouts[0]
+        .outcome()
+        .min(rollouts[1].outcome())
+        .max(with_new_version.outcome());
     let report = Report {
         schema_version: 1,
+        outcome,
         drill,
         from: from.name(),
         to: to.name(),
@@ -186,11 +204,21 @@ fn compare(
         crate::one_result::begin(folder);
         files::write_json(&folder.join("upgrade.json"), &report)
     });
-    let written = written.map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass);
+    let written = written
+        .map_or_else(|error| Exit::Usage.because(error), |()| Exit::Pass)
+        .max(Exit::of(outcome));
     if arguments.format == Format::Human {
         let mut screen = Screen::new(answer);
         screen.sections = conclusions::safe_ways(&rollouts, &way_back);
         screen.sections.push(this_drill(&summaries, [from, to]));
+        if with_new_version.outcome() != DrillOutcome::Pass {
+            let answer = with_new_version.answer(Asker::default());
+            screen.sections.push(Section::of_sentences(
+                "",
+                [format!("The drill does not pass with {}:", to.name())],
+            ));
+            screen.sections.push(answer.verdict_section());
+        }
         screen
             .sections
             .push(conclusions::fixes(&differences, arguments.view.details));

@@ -73,7 +73,7 @@ golden! {
         .run("run short.toml --seeds 3")
         .run("run short.toml --expect write-gap<1s")
         .run("run missing.toml");
-    runbook: |shell| shell.run("runbook short.toml --cluster cluster-nodes.txt --seeds 2");
+    runbook: |shell| shell.run("runbook short.toml --cluster cluster-nodes.txt --seeds 2 --set duration=150s --set step.1.at=30s --set step.1.restart-after=75s --set expect.write-gap=max<60s");
     /// Standard input is closed, so the drill ends at once.
     serve: |shell| shell.run_without_numbers("serve short.toml --port 0 --manual --until-eof");
     sweep: |shell| shell.run_both_timed(&format!("{SWEEP} --seeds 1"));

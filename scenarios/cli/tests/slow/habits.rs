@@ -221,11 +221,8 @@ fn a_cluster_in_place_of_a_drill_gets_a_hint() {
 }
 
 #[test]
-fn settings_without_a_real_cluster_are_refused() {
-    assert_eq!(
-        Folder::new().run("tune mine.toml --config redis.conf").code,
-        2
-    );
+fn settings_without_a_cluster_or_a_drill_are_refused() {
+    assert_eq!(Folder::new().run("tune --config redis.conf").code, 2);
 }
 
 #[test]
@@ -314,7 +311,7 @@ fn a_rehearsal_says_that_it_does_not_use_the_limits_of_its_drill() {
         let folder = Folder::new();
         folder.write("mine.toml", &format!("{DRILL}\n{limit}"));
         let said = folder.run(use_of("rehearse").unwrap()).err;
-        assert_eq!(said.contains("with --expect"), !limit.is_empty(), "{said}");
+        assert_eq!(said.contains("is not applied"), !limit.is_empty(), "{said}");
     }
 }
 

@@ -571,7 +571,8 @@ fn host_names_are_shown_in_reports() {
     let run = |arguments: &[&str]| redrill(folder.path(), arguments);
     assert_eq!(run(&["import", "nodes.txt", "--out", "mine.toml"]).code, 0);
     let done = run(&["run", "mine.toml", "--timeline", "--out", "out"]);
-    assert_eq!(done.code, 0, "{}{}", done.out, done.err);
+    // A list of nodes has no settings.
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
     let report = std::fs::read_to_string(folder.path().join("out/report.html")).unwrap();
     assert!(report.contains("redis-a-0:6379") && report.contains("redis-c-1:6379"));
 }

@@ -93,19 +93,19 @@ fn a_rehearsal_finds_the_shard_on_one_host_and_the_risk_that_remains() {
 }
 
 #[test]
-fn a_rehearsal_says_that_it_does_not_check_the_drills_limits_for_outages_and_losses() {
-    let has_note = |limit: &str, more: &str| {
+fn a_rehearsal_says_that_it_does_not_apply_the_limits_of_the_drill() {
+    let has_note = |keys: &str, more: &str| {
         let command = format!("rehearse mine.toml --seeds 1 --no-plan{more}");
-        let (done, _folder) = with_cluster(&format!("{CLUSTER}expect.{limit}"), &command);
+        let (done, _folder) = with_cluster(&format!("{CLUSTER}{keys}"), &command);
         assert!(done.out.contains("m1"), "{}", done.err);
         done.err.contains("[expect] is for the steps of the drill")
     };
-    assert!(has_note("write-gap = 'max < 9s'", ""));
-    assert!(has_note("coverage-gap = 'max < 9s'", ""));
-    assert!(has_note("lost-acked-writes = 'count == 0'", ""));
-    assert!(!has_note("write-gap = 'max < 9s'", " --expect outage<9s"));
-    // An imported drill has this one.
-    assert!(!has_note("failover-time = 'max < 9s'", ""));
+    assert!(has_note("expect.write-gap = 'max < 9s'", ""));
+    assert!(has_note(
+        "expect.failover-time = 'max < 9s'",
+        " --expect outage<9s"
+    ));
+    assert!(!has_note("", ""));
 }
 
 #[test]

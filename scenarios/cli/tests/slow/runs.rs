@@ -238,7 +238,8 @@ fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
     );
     let text = printed(&split);
     assert!(
-        text.contains("PASS Only because the drill allows lost writes")
+        text.contains("PASS Both limits are met")
+            && text.contains("A normal failover loses at most 2 s")
             && text.contains("Add --what-helps"),
         "{text}"
     );
@@ -246,7 +247,10 @@ fn a_pass_with_lost_writes_says_why_it_passes_and_where_the_remedies_are() {
         KILL.to_owned(),
         split + "lost-acked-writes = \"max == 0\"\n",
     ] {
-        assert!(!printed(&other).contains("Only because"), "{other}");
+        assert!(
+            !printed(&other).contains("A normal failover loses"),
+            "{other}"
+        );
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use redrill_sim::scenario::Cluster;
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use rustc_hash::FxHashMap;
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
@@ -48,8 +49,8 @@ impl<'a> Renaming<'a> {
         Self { own, other, nodes }
     }
 
-    pub(super) fn apply(&self, drill: &mut Table, diagnostics: &mut Diagnostics) {
-        let has_zones = drill.table("cluster").is_some();
+    /// `has_zones`: the zones of the drill are those of a `[cluster]` that the other one replaces.
+    pub(super) fn apply(&self, drill: &mut Table, has_zones: bool, diagnostics: &mut Diagnostics) {
         let mut without_zones: Option<Span> = None;
         for section in ["step", "weather", "workload"] {
             let Some(entry) = drill.get_mut(section) else {
@@ -81,7 +82,12 @@ impl<'a> Renaming<'a> {
         }
         if let Some(span) = without_zones {
             let label = "stands for the nodes with the same roles as in the drill";
-            let draft = Draft::warning("the cluster has no zones", span, label);
+            let draft = Draft::warning(
+                Bearing::Weakens(CaveatKind::UnknownValues),
+                "the cluster has no zones",
+                span,
+                label,
+            );
             diagnostics.add(draft.help("name them with `redrill import --zone`"));
         }
     }

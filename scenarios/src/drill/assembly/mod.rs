@@ -3,6 +3,7 @@
 //! All of this works on the tree of values, so that the rest of the language sees one plain drill, and a message still
 //! points into the file that has the mistake.
 
+mod joined;
 mod layout;
 mod on_cluster;
 mod times;

@@ -1,14 +1,17 @@
-//! `on-cluster`: the steps of one drill on the cluster of another.
+//! The steps of one drill on the cluster of another.
+//!
+//! `--cluster` replaces the cluster of a drill, because the user asks what these steps do to that one. With `on-cluster` in
+//! the file, its author knew the other cluster, and meant both.
 
 use std::path::Path;
 
 use redrill_reports::summary::ON_CLUSTER;
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 
 use super::layout::Renaming;
-use super::times;
+use super::{joined, times};
 use crate::drill::DrillFile;
 use crate::drill::diagnostic::{Diagnostics, Draft};
-use crate::drill::library;
 use crate::drill::source::{Sources, Span};
 use crate::drill::tree::{self, Entry, Table, Value};
 use crate::drill::validate::{has_long_lists, layout};
@@ -36,7 +39,7 @@ pub fn is_of_cluster(key: &str) -> bool {
     OF_CLUSTER.contains(&key) || OF_CLUSTER_IF_KNOWN.contains(&key)
 }
 
-/// Replaces the cluster of a drill by the one that it names. Returns the text of that file.
+/// Gives a drill the cluster that it names. Returns the text of that file.
 pub(super) fn merge(
     drill: &mut Table,
     folder: &Path,
@@ -44,16 +47,13 @@ pub(super) fn merge(
     diagnostics: &mut Diagnostics,
 ) -> Option<String> {
     let named = &drill.get(ON_CLUSTER)?.value;
+    let is_in_file = named.span.in_file();
     let (mut cluster, text) = if let Value::Text(path) = &named.value {
-        let folder = if named.span.in_file() {
-            folder
-        } else {
-            Path::new("")
-        };
+        let folder = if is_in_file { folder } else { Path::new("") };
         read(&folder.join(path), named.span, sources, diagnostics)?
     } else if let Value::Table(cluster) = &named.value {
         // `--kubernetes` has a cluster, but no file of it.
-        let cluster = (!named.span.in_file()).then(|| cluster.clone())?;
+        let cluster = (!is_in_file).then(|| cluster.clone())?;
         (cluster, sources.text(named.span).to_owned())
     } else {
         return None;
@@ -62,22 +62,41 @@ pub(super) fn merge(
     if has_long_lists(&cluster, diagnostics) || has_long_lists(drill, &mut Diagnostics::default()) {
         return None;
     }
-    if let (Some(own), Some(other)) = (layout(drill, sources), layout(&cluster, sources)) {
-        Renaming::new(&own, &other).apply(drill, diagnostics);
-    }
-    let is_of_library = drill.get("expect").is_some_and(|limits| {
-        let source = sources.of(limits.key.span);
-        library::is_of_library(&source.name, &source.written)
-    });
-    for warning in times::follow(drill, &cluster) {
-        if !is_of_library {
-            diagnostics.add(warning);
+    let workload = cluster.remove("workload");
+    cluster
+        .entries
+        .retain(|entry| is_of_cluster(&entry.key.value));
+    if is_in_file {
+        joined::add(drill, cluster, diagnostics);
+        if let (Some(usual), Some(whole)) =
+            (layout(&Table::default(), sources), layout(drill, sources))
+        {
+            Renaming::new(&usual, &whole).apply(drill, false, diagnostics);
         }
+    } else {
+        replace(drill, cluster, sources, diagnostics);
     }
-    if drill.get("cluster").is_some() {
-        times::drop_limits_of_own_cluster(drill, is_of_library, diagnostics);
+    if drill.get("workload").is_none() {
+        drill.entries.extend(workload);
     }
-    warn_of_lost_settings(drill, &cluster, diagnostics);
+    Some(text)
+}
+
+fn replace(
+    drill: &mut Table,
+    mut cluster: Table,
+    sources: &Sources,
+    diagnostics: &mut Diagnostics,
+) {
+    let has_layout = drill.table("cluster").is_some();
+    if let (Some(own), Some(other)) = (layout(drill, sources), layout(&cluster, sources)) {
+        Renaming::new(&own, &other).apply(drill, has_layout, diagnostics);
+    }
+    if sources.is_of_library() {
+        times::follow(drill, &cluster);
+        times::drop_limits_of_own_cluster(drill, diagnostics);
+    }
+    warn_of_lost_settings(drill, &cluster, sources.is_of_library(), diagnostics);
     for key in OF_CLUSTER.into_iter().chain(OF_CLUSTER_IF_KNOWN) {
         let entry = cluster.remove(key);
         if entry.is_some() || OF_CLUSTER.contains(&key) {
@@ -85,10 +104,6 @@ pub(super) fn merge(
         }
         drill.entries.extend(entry);
     }
-    if drill.get("workload").is_none() {
-        drill.entries.extend(cluster.remove("workload"));
-    }
-    Some(text)
 }
 
 fn read(
@@ -124,7 +139,8 @@ fn read(
     {
         diagnostics.add(
             Draft::warning(
-                "this file has no cluster, so the default cluster runs",
+                Bearing::Weakens(CaveatKind::UnknownValues),
+                "the other file has no cluster, so the default cluster runs",
                 span,
                 "this file",
             )
@@ -143,21 +159,38 @@ fn read(
     Some((cluster, file.text))
 }
 
-/// Some drills are about a setting or a version. On another cluster they show something else.
-fn warn_of_lost_settings(drill: &Table, cluster: &Table, diagnostics: &mut Diagnostics) {
+/// Some drills are about a setting, a version or a supervisor. On another cluster they show something else.
+fn warn_of_lost_settings(
+    drill: &Table,
+    cluster: &Table,
+    follows_timeout: bool,
+    diagnostics: &mut Diagnostics,
+) {
     let differs = |entry: &&Entry, others: Option<&Table>| {
-        let other = others.and_then(|it| it.get(&entry.key.value));
-        other.is_none_or(|it| it.value.value != entry.value.value)
+        let other = others.and_then(|table| table.get(&entry.key.value));
+        other.is_none_or(|other| {
+            !joined::is_same(&entry.key.value, &entry.value.value, &other.value.value)
+        })
     };
-    let settings = drill.table("config").into_iter().flat_map(|it| &it.entries);
-    let settings = settings
-        .filter(|it| it.key.value != times::NODE_TIMEOUT && differs(it, cluster.table("config")));
-    let engine = drill.get("engine").filter(|it| differs(it, Some(cluster)));
-    for entry in engine.into_iter().chain(settings) {
+    let settings = drill
+        .table("config")
+        .into_iter()
+        .flat_map(|table| &table.entries);
+    let settings = settings.filter(|entry| {
+        !(follows_timeout && entry.key.value == times::NODE_TIMEOUT)
+            && differs(entry, cluster.table("config"))
+    });
+    let others = ["engine", "supervisor"]
+        .into_iter()
+        .filter_map(|key| drill.get(key));
+    let others = others.filter(|entry| differs(entry, Some(cluster)));
+    for (path, entry) in others
+        .map(|entry| ("", entry))
+        .chain(settings.map(|entry| ("config.", entry)))
+    {
         let key = &entry.key.value;
-        let path = if key == "engine" { "" } else { "config." };
         let message = format!("`{key}` is that of the cluster, not that of the drill");
-        let draft = Draft::warning(message, entry.value.span, "not used");
+        let draft = Draft::warning(Bearing::Describes, message, entry.value.span, "not used");
         diagnostics.add(draft.help(format!("to try it, add --set {path}{key}=VALUE")));
     }
 }

@@ -1,10 +1,11 @@
-//! Makes the times and limits of a drill fit the node-timeout of another cluster.
+//! Makes the times and limits of a drill of the library fit another cluster. A drill of the user stays as it is written.
 
 use redrill_node::Config;
-use redrill_sim::scenario::{Measure, Unit};
+use redrill_sim::scenario::Unit;
+use redrill_sim::scenario::caveat::Bearing;
 
 use crate::drill::diagnostic::{Diagnostics, Draft};
-use crate::drill::expectations::measure_of;
+use crate::drill::expectations::{ANY, measure_of};
 use crate::drill::tree::{Node, Table, Value};
 use crate::drill::units::duration_us;
 
@@ -17,14 +18,11 @@ const DETECTION: f64 = 1.5;
 
 /// With a longer node-timeout everything takes longer in proportion, so that a fault that outlasted it still does. With
 /// a shorter one only the limits change. A drill that names no node-timeout is meant for any.
-///
-/// Returns a warning for each limit that has changed.
-pub(super) fn follow(drill: &mut Table, cluster: &Table) -> Vec<Draft> {
-    let mut changed = Vec::new();
+pub(super) fn follow(drill: &mut Table, cluster: &Table) {
     let default_us = Config::default().cluster_node_timeout_ms as f64 * 1000.0;
     let new_us = node_timeout_us(cluster).unwrap_or(default_us);
     let Some(old_us) = node_timeout_us(drill).filter(|it| *it != new_us) else {
-        return changed;
+        return;
     };
     let factor = (new_us / old_us).max(1.0);
     let stretch = |node: &mut Node| {
@@ -40,24 +38,16 @@ pub(super) fn follow(drill: &mut Table, cluster: &Table) -> Vec<Draft> {
                 .flat_map(|it| &mut it.entries)
                 .filter(|it| TIMES_OF_STEPS.contains(&it.key.value.as_str()))
                 .for_each(|it| stretch(&mut it.value)),
-            ("expect", _) => entry.value.change_texts("", &mut |measure, text, span| {
+            ("expect", _) => entry.value.change_texts("", &mut |measure, text, _| {
                 if measure_of(measure).is_some_and(|it| it.unit() == Unit::Time)
                     && let Some(new) = followed_limit(text, old_us, new_us)
                 {
-                    let message = format!(
-                        "this limit follows the node-timeout of the cluster, and is now `{new}`"
-                    );
-                    changed.push(
-                        Draft::warning(message, span, "changed")
-                            .help(format!("to keep it, remove {NODE_TIMEOUT} from the drill")),
-                    );
                     *text = new;
                 }
             }),
             _ => {}
         }
     }
-    changed
 }
 
 /// A limit below the node-timeout is not about the detection of a failure.
@@ -71,13 +61,9 @@ fn followed_limit(text: &str, old_us: f64, new_us: f64) -> Option<String> {
     Some(format!("{comparison} {}", time_text(us)))
 }
 
-/// "At least so bad" and "three failovers" describe the drill's own cluster. Upper limits of times and shares, and "none",
-/// are what anybody wants. Users also want their own limits of harm, such as lost writes, but those of the library only describe.
-pub(super) fn drop_limits_of_own_cluster(
-    drill: &mut Table,
-    is_of_library: bool,
-    diagnostics: &mut Diagnostics,
-) {
+/// "At least so bad", "three failovers" and "any loss" describe the drill's own cluster. Upper limits of times and shares,
+/// and "none", are what anybody wants.
+pub(super) fn drop_limits_of_own_cluster(drill: &mut Table, diagnostics: &mut Diagnostics) {
     let Some(entry) = drill.get_mut("expect") else {
         return;
     };
@@ -94,10 +80,7 @@ pub(super) fn drop_limits_of_own_cluster(
                 return true;
             };
             let (comparison, bound) = split(text);
-            let is_wanted = !is_of_library
-                && comparison.contains('<')
-                && measure_of(name) != Some(Measure::Failovers);
-            let stays = !comparison.contains('>') && (!is_count || bound == "0" || is_wanted);
+            let stays = text != ANY && !comparison.contains('>') && (!is_count || bound == "0");
             dropped.extend((!stays).then(|| format!("{name} {text}")));
             stays
         };
@@ -110,6 +93,7 @@ pub(super) fn drop_limits_of_own_cluster(
     if !dropped.is_empty() {
         let message = "some limits describe the drill's own cluster, and are not checked";
         diagnostics.add(Draft::warning(
+            Bearing::Describes,
             message,
             span,
             format!("not checked: {}", dropped.join(", ")),

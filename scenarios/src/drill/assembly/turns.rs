@@ -2,6 +2,7 @@
 
 use redrill_sim::limits::STEPS;
 use redrill_sim::scenario::NodeSpec;
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 
 use super::layout::with_names;
 use super::times::{time_text, time_us};
@@ -31,7 +32,7 @@ pub(super) fn expand(drill: &mut Table, sources: &Sources, diagnostics: &mut Dia
             steps.extend_from_slice(block);
             continue;
         };
-        let names = members(group, &nodes, diagnostics);
+        let names = members(group, block, &nodes, diagnostics);
         if names.len() > 1 {
             for step in block {
                 warn_if_simultaneous(step, group, diagnostics);
@@ -86,7 +87,12 @@ fn each(step: &Node) -> Option<&Node> {
 }
 
 /// The roles are those at the start of the drill.
-fn members<'n>(group: &Node, nodes: &'n [NodeSpec], diagnostics: &mut Diagnostics) -> Vec<&'n str> {
+fn members<'n>(
+    group: &Node,
+    block: &[Node],
+    nodes: &'n [NodeSpec],
+    diagnostics: &mut Diagnostics,
+) -> Vec<&'n str> {
     let is_member: fn(&&NodeSpec) -> bool = match group.value.as_text() {
         Some("masters") => |it| !it.slots.is_empty(),
         Some("replicas") => |it| it.replica_of.is_some(),
@@ -97,7 +103,17 @@ fn members<'n>(group: &Node, nodes: &'n [NodeSpec], diagnostics: &mut Diagnostic
         }
     };
     if !nodes.is_empty() && !nodes.iter().any(|node| is_member(&node)) {
+        let is_optional = |step: &Node| {
+            let entry = step.value.as_table().and_then(|keys| keys.get("optional"));
+            entry.is_some_and(|entry| entry.value.value == Value::Boolean(true))
+        };
+        let bearing = if block.iter().all(is_optional) {
+            Bearing::Describes
+        } else {
+            Bearing::Weakens(CaveatKind::SkippedSteps)
+        };
         diagnostics.add(Draft::warning(
+            bearing,
             "this step will never run",
             group.span,
             "the cluster has no such node",
@@ -118,9 +134,14 @@ fn warn_if_simultaneous(step: &Node, group: &Node, diagnostics: &mut Diagnostics
         trigger.key.value
     );
     diagnostics.add(
-        Draft::warning(message, trigger.value.span, "the same for every node")
-            .also(group.span, "these nodes")
-            .help("for one node after another, write `then` instead, such as then = \"30s\""),
+        Draft::warning(
+            Bearing::Describes,
+            message,
+            trigger.value.span,
+            "the same for every node",
+        )
+        .also(group.span, "these nodes")
+        .help("for one node after another, write `then` instead, such as then = \"30s\""),
     );
 }
 

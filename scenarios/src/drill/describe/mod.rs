@@ -262,7 +262,9 @@ fn expected(scenario: &Scenario) -> String {
     for expectation in limits {
         let _ = writeln!(text, "  {}", expectation.text);
     }
-    if limits.is_empty() {
+    if scenario.allowed.any_loss {
+        text.push_str("  any loss\n");
+    } else if limits.is_empty() {
         let _ = writeln!(
             text,
             "  No limits in [expect]. The invariants are always checked."

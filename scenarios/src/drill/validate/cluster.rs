@@ -3,6 +3,7 @@
 use redrill_node::{SLOT_COUNT, SlotRange};
 use redrill_sim::judge::cluster_state::Quorum;
 use redrill_sim::limits::NODES;
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::{Cluster, Formation, NodeSpec};
 
 use super::Checker;
@@ -300,6 +301,7 @@ fn warn_of_weak_zones(
     for (zone, written) in written.value.iter().enumerate() {
         if !cluster.nodes.iter().any(|node| node.zone == zone) {
             checker.add(Draft::warning(
+                Bearing::Describes,
                 format!("zone {} has no nodes", written.value),
                 written.span,
                 "unused zone",
@@ -309,6 +311,7 @@ fn warn_of_weak_zones(
         if !Quorum::of(voters).without(inside).is_met() {
             checker.add(
                 Draft::warning(
+                    Bearing::Judged,
                     format!(
                         "zone {} has {inside} of {voters} masters: without it no failover is \
                          possible",
@@ -326,6 +329,7 @@ fn warn_of_weak_zones(
             && master.zone == node.zone
         {
             checker.add(Draft::warning(
+                Bearing::Judged,
                 format!(
                     "{} is in the same zone as its master {}",
                     node.name, master.name

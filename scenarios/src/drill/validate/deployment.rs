@@ -1,5 +1,6 @@
 //! What runs the nodes: hosts, `[[supervisor]]` and `[[budget]]`.
 
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use redrill_sim::scenario::deployment::{
     Budget, Deployment, Host, Kind, Names, NotSimulated, Owner, Supervisor, Template,
 };
@@ -64,6 +65,7 @@ pub(super) fn leave_restarts_to_kubelets(
             && restart_after_us.take().or(step.lasts_us.take()).is_some()
         {
             let draft = Draft::warning(
+                Bearing::Weakens(CaveatKind::ShortFaults),
                 "the kubelet decides when a pod's process starts again",
                 *lasts,
                 "not used",

@@ -21,9 +21,10 @@ mod workload;
 use redrill_node::{Bug, Config, Engine, Quirk, ServerVersion, SlotRange, UnknownServer};
 use redrill_sim::fault::Effect;
 use redrill_sim::run::{RunError, check_limits};
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::subject::Subject;
-use redrill_sim::scenario::{Cluster, Scenario, Step, Trigger};
+use redrill_sim::scenario::{Allowed, Cluster, Scenario, Step, Trigger};
 use redrill_sim::weather::Weather;
 
 pub use self::cluster::even_slots;
@@ -243,6 +244,9 @@ pub(super) fn scenario(
         },
         config_text: directives.text,
         workload,
+        has_workload: drill.workload.is_some(),
+        allowed: allowed(drill, &mut checker),
+        caveats: Vec::new(),
         weather: weather.weather,
         steps: steps::numbered(&steps),
         expectations: expectations
@@ -278,6 +282,20 @@ pub(super) fn scenario(
     }
 }
 
+fn allowed(drill: &schema::Drill, checker: &mut Checker<'_, '_>) -> Allowed {
+    let kinds = CaveatKind::ALL.map(|kind| (kind.word(), kind));
+    let words = drill.accept.iter().flat_map(|list| &list.value.0);
+    Allowed {
+        any_loss: drill
+            .expect
+            .as_ref()
+            .is_some_and(|table| expectations::allows_any_loss(&table.value)),
+        caveats: words
+            .map(|word| checker.choice(word, "accept", &kinds))
+            .collect(),
+    }
+}
+
 fn warn_of_maxmemory(drill: &schema::Drill, scenario: &Scenario, checker: &mut Checker<'_, '_>) {
     let mut limits = scenario
         .cluster
@@ -287,6 +305,7 @@ fn warn_of_maxmemory(drill: &schema::Drill, scenario: &Scenario, checker: &mut C
         && limits.any(|bytes| (1..=scenario.cold_bytes).contains(&bytes))
     {
         let warning = Draft::warning(
+            Bearing::Weakens(CaveatKind::DataAboveMaxmemory),
             "data.size does not count for maxmemory",
             data.span,
             "a real shard of this size would evict keys, or refuse writes",
@@ -458,7 +477,7 @@ fn report_unowned_slots(config: &Config, checker: &mut Checker<'_, '_>) {
                  never becomes ok",
         )
     } else {
-        Draft::warning(message, span, "not covered by these nodes")
+        Draft::warning(Bearing::Judged, message, span, "not covered by these nodes")
     });
 }
 
@@ -568,6 +587,7 @@ fn report_late_steps(
         } else if end_us(&spanned.step) > duration_us {
             checker.add(
                 Draft::warning(
+                    Bearing::Weakens(CaveatKind::ShortFaults),
                     "this step lasts longer than the drill",
                     spanned.lasts,
                     "it ends with the drill",

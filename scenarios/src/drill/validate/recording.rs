@@ -1,5 +1,6 @@
 //! Which recorded weather a drill has, and how it is replayed.
 
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use redrill_sim::weather::{Replay, Weather};
 
 use super::Checker;
@@ -158,6 +159,7 @@ pub(super) fn report_length(
     match weather.replay {
         Replay::Blocks { .. } if length_us < duration_us => checker.add(
             Draft::warning(
+                Bearing::Describes,
                 format!(
                     "the recording is shorter than the drill, which takes {duration}: each run \
                      repeats it"
@@ -179,6 +181,7 @@ pub(super) fn report_length(
             if late > 0 {
                 checker.add(
                     Draft::warning(
+                        Bearing::Weakens(CaveatKind::UnusedWeather),
                         format!("{late} recorded lines are after the end of the drill"),
                         span,
                         format!("the drill takes {duration}"),

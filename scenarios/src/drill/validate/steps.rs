@@ -1,6 +1,7 @@
 //! `[[step]]`: each step has one action and one trigger.
 
 use redrill_sim::fault::syntax::Lasts;
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::{Step, StepExpectation, Trigger};
 
 use super::Checker;
@@ -229,6 +230,7 @@ fn after_trigger(
         };
         checker.add(
             Draft::warning(
+                Bearing::Judged,
                 "no node logs this text",
                 after.span,
                 "this step will never run",

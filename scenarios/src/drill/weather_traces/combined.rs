@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use redrill_reports::text::{rough_time, time};
 use redrill_sim::scenario::Cluster;
+use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
 use redrill_sim::weather::{LinkEnd, PauseCause, RecordedLink, RecordedPause, Replay, Weather};
 use rustc_hash::FxHashMap;
 
@@ -72,7 +73,15 @@ pub(super) fn add(
         .into_iter()
         .chain(combined.left_out())
     {
-        diagnostics.add(Draft::warning(message, span, "records given here").help(help));
+        diagnostics.add(
+            Draft::warning(
+                Bearing::Weakens(CaveatKind::UnusedWeather),
+                message,
+                span,
+                "records given here",
+            )
+            .help(help),
+        );
     }
 }
 

@@ -86,7 +86,8 @@ struct Place {
 }
 
 impl Journal {
-    /// Opens or creates `runs.ndjson` in a folder and reads the finished runs.
+    /// Opens or creates `runs.ndjson` in a folder and reads the finished runs. A sweep with programs begins again, because
+    /// we cannot know whether their code is still the same.
     ///
     /// # Errors
     /// [`JournalError`] if the file cannot be read or written, is damaged, or belongs to another
@@ -98,8 +99,11 @@ impl Journal {
             Ok(((configuration, run.seed), run))
         };
         let difference = |first_line| identity::difference(first_line, sweep);
-        let (journal, runs) =
-            Self::open_for(folder, &identity::header(sweep), &difference, read_run)?;
+        let header = identity::header(sweep);
+        let (journal, runs) = Self::open_for(folder, &header, &difference, read_run)?;
+        if sweep.has_programs() {
+            return Ok((journal.emptied(&header)?, Finished::new()));
+        }
         Ok((journal, runs.into_iter().collect()))
     }
 
@@ -140,6 +144,20 @@ impl Journal {
             renewed: (!text.starts_with(header)).then(|| format!("{header}{runs}")),
         });
         Ok((Self { path, file }, finished))
+    }
+
+    fn emptied(self, header: &str) -> Result<Self, JournalError> {
+        let path = self.path;
+        match replace(&path, header) {
+            Ok(file) => Ok(Self {
+                path,
+                file: Mutex::new(OpenFile {
+                    file,
+                    renewed: None,
+                }),
+            }),
+            Err(error) => Err(JournalError::File { path, error }),
+        }
     }
 
     /// Appends a finished run.

@@ -24,6 +24,7 @@
 mod between;
 mod identity;
 mod journal;
+mod limits;
 mod plan;
 mod rounds;
 mod runner;

@@ -7,14 +7,14 @@ use redrill_reports::summary::RunSummary;
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal, NODE_TIMEOUT};
 use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
-use redrill_sim::scenario::{Scenario, passwords};
+use redrill_sim::scenario::{Measure, Scenario, passwords};
 use redrill_sim::trace::SIMULATION;
 
 use super::journal::Finished;
+use super::limits;
 use super::runner::Wanted;
 use super::variant::{Load, Variant};
 use super::weather_runs::Risks;
-use crate::drill::library::is_of_library;
 use crate::drill::unknown::Unknown;
 use crate::drill::{Arguments, Axis, Diagnostic, DrillFile, InvalidDrill, ParsedDrill, grid};
 use crate::run::servers::RealServers;
@@ -67,6 +67,8 @@ pub struct Sweep {
     /// Whether redrill has chosen the node-timeouts, so that it may add some.
     pub(super) has_own_grid: bool,
     pub(super) goals: Vec<Goal>,
+    /// The measures whose limits in `[expect]` the options replace.
+    pub(super) replaced: Vec<Measure>,
     pub(super) seeds: Range<u64>,
     /// The seeds that rounds plan with; `None` if the options decide which ones run.
     pub(super) planned_seeds: Option<Range<u64>>,
@@ -158,8 +160,8 @@ impl Sweep {
         let load = |set: &[String]| servers.parse(&file, set);
         let base = load(&arguments.fixed)?;
         let is_varied = |axis: &Axis| axis.values.len() > 1;
-        let mut has_own_grid = is_of_library(&file.shown, &file.text)
-            && arguments.axes.iter().all(|it| it.path != NODE_TIMEOUT);
+        let mut has_own_grid =
+            file.is_of_library() && arguments.axes.iter().all(|it| it.path != NODE_TIMEOUT);
         if options.records.is_some()
             && !base.sweep.axes.iter().chain(&arguments.axes).any(is_varied)
         {
@@ -178,6 +180,8 @@ impl Sweep {
             axes.iter().any(|axis| unknown.has_key(&axis.path))
         });
         let unknown_paths = paths.filter(|path| is_unknown(&base, path)).collect();
+        let base_text = base.identity(&file) + limits::mark_of_whole_runs(&base.scenario);
+        let replaced = arguments.goals.iter().map(|goal| goal.measure).collect();
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,
             false => arguments.goals,
@@ -191,6 +195,8 @@ impl Sweep {
         RUNS.check(own.saturating_mul(configurations.len() as u64))?;
         let failures_per_year = options.failures_per_year.or(base.sweep.failures_per_year);
         Ok(Self {
+            text: base_text,
+            replaced,
             fixed: arguments.fixed,
             unknown_paths,
             axes,
@@ -208,7 +214,6 @@ impl Sweep {
             configurations,
             warnings: base.warnings,
             assumptions,
-            text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
             file,
         })
     }

@@ -1,5 +1,6 @@
 //! Runs the configurations of a sweep in parallel.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -8,6 +9,8 @@ use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
     Sweep as SweepResult, SweepData, table,
 };
+use redrill_sim::scenario::caveat::Bearing;
+use redrill_sim::scenario::{Expectation, Scenario};
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, run};
 
@@ -189,10 +192,25 @@ impl Sweep {
     fn run_one(&self, wanted: Wanted) -> Result<RunSummary, SweepError> {
         let (planned, seed) = (&self.configurations[wanted.configuration], wanted.seed);
         let command = self.invocation(planned).repeat(seed);
-        let scenario = planned.risks.with_a_failure(&planned.scenario, seed);
-        let run = run(&scenario, seed, self.world);
-        let summary = judge(&scenario, seed, &|_| (), run, &command, &|_| ());
-        let all = summary.and_then(|mut summary| {
+        let judged = |scenario: &Scenario| {
+            judge(
+                scenario,
+                seed,
+                &|_| (),
+                run(scenario, seed, self.world),
+                &command,
+                &|_| (),
+            )
+        };
+        let written = self.with_objectives(&planned.scenario);
+        let scenario = planned.risks.with_a_failure(&written, seed);
+        let all = judged(&scenario).and_then(|mut summary| {
+            // The limits are about the drill as it is written.
+            if matches!(scenario, Cow::Owned(_))
+                && written.expectations.iter().any(Expectation::is_of_user)
+            {
+                summary.take_limits_from(judged(&written)?, &written.limits());
+            }
             // They would be most of the journal.
             if let Some(measures) = &mut summary.measures {
                 measures.forget_stories();
@@ -238,12 +256,6 @@ impl Sweep {
     /// What no number of runs can decide, if there is such a thing.
     #[must_use]
     pub fn forewarning(&self) -> Option<String> {
-        if self.goals.is_empty() && !self.base.expectations.is_empty() {
-            return Some(
-                "note: a sweep passes even if it misses [expect]. Give your limits with --expect."
-                    .to_owned(),
-            );
-        }
         let runs = vec![Vec::new(); self.configurations.len()];
         table::forewarning(&self.data(Vec::new(), runs))
     }
@@ -252,9 +264,12 @@ impl Sweep {
         // Each run has it, so that any selection of saved runs can name its weather.
         for (planned, runs) in self.configurations.iter().zip(&mut runs) {
             let weather = assumed_weather(&planned.scenario);
+            let expected = planned.scenario.expected();
             for run in runs {
-                run.assumed.retain(|sentence| !weather.contains(sentence));
-                run.assumed.extend_from_slice(&weather);
+                self.add_caveats_of_objectives(&planned.scenario, run);
+                for words in weather.clone() {
+                    run.note(Bearing::Describes, words, &expected);
+                }
             }
         }
         let value = |text: &String| AxisValue {
@@ -292,6 +307,7 @@ impl Sweep {
                     value_indexes: planned.value_indexes.clone(),
                     engine: planned.scenario.nodes_in_words(),
                     config: planned.scenario.config_text.clone(),
+                    limits: self.limits_of(&planned.scenario),
                     runs,
                 });
         SweepData {
@@ -305,6 +321,7 @@ impl Sweep {
             seeds,
             parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
             goals: self.goals.clone(),
+            not_applied: self.not_applied(),
             has_weather: !self.base.weather.is_calm(),
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),
             has_yearly_rates,

@@ -161,12 +161,18 @@ impl Drills {
     /// It works beside a folder `drills` with the [`Self::files`].
     pub(super) fn command(&self, experiment: Experiment, timeout_ms: u64) -> String {
         let times = Times::of(timeout_ms);
+        // What the experiment is meant to do would fail its run.
+        let intended = match experiment {
+            Experiment::Pause => "accept=short-faults",
+            Experiment::Death | Experiment::Cut => "expect.loss=any",
+        };
         let invocation = Invocation {
             drill: format!("drills/{}", file(experiment)),
             set: vec![
                 format!("{NODE_TIMEOUT}={timeout_ms}"),
                 format!("step.1.jitter={}", seconds(times.jitter_us)),
                 format!("duration={}", seconds(times.duration_us())),
+                intended.to_owned(),
             ],
             further: self.layout.servers().arguments().to_vec(),
             ..Invocation::default()

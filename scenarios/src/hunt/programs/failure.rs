@@ -3,15 +3,13 @@
 use std::cell::LazyCell;
 use std::path::Path;
 
-use redrill_reports::expectations::{ExpectationOutcome, evaluate};
-use redrill_reports::measures::programs::{ProblemKind, ProgramResult, RepeatedWrites};
+use redrill_reports::measures::programs::{ProblemKind, ProgramResult};
 use redrill_reports::summary::RunSummary;
 use redrill_reports::text::counted;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::scenario::subject::Clients;
 
 use super::found::{line, quoted};
-use super::{ProgramHunt, Tactic, open_slot, programs_of};
+use super::{ProgramHunt, Tactic, limits, open_slot, programs_of};
 use crate::drill::describe::step_text;
 use crate::hunt::alarm::{Alarm, AlarmKind};
 use crate::hunt::case::Case;
@@ -49,9 +47,10 @@ impl ProgramHunt {
         let mut programs: Vec<&ProgramResult> = programs_of(run).collect();
         programs.sort_by_key(|program| program.rank());
         let drill = LazyCell::new(|| self.drill_of(case, Path::new("drill.toml")).ok());
+        let has_limits = case.drill.contains_key("expect");
         let failed = programs
             .into_iter()
-            .filter(|program| !program.failures.is_empty() || program.repetition().is_some());
+            .filter(|program| !program.failures.is_empty() || has_limits);
         let failure = |program| Self::failure(case, drill.as_ref()?.scenario(), run, program);
         failed.filter_map(failure).collect()
     }
@@ -66,10 +65,8 @@ impl ProgramHunt {
             .problems
             .first()
             .filter(|problem| problem.kind.is_failure());
-        let repetition = program
-            .repetition_as_problem()
-            .filter(|_| !meets_limits(scenario, run, program));
-        let problem = own.or(repetition.as_ref())?;
+        let missed = limits::missed(scenario, run, program);
+        let problem = own.or(missed.as_ref())?;
         let (nodes, clients) = (
             scenario.cluster.nodes.iter(),
             scenario.workload.clients.iter(),
@@ -136,27 +133,6 @@ impl ProgramHunt {
         });
         best.shrunk.tried = tried;
     }
-}
-
-/// A write that was possibly repeated leaves a limit undecided. That fails a test too. A limit for all programs is
-/// about the one with the most repetitions.
-fn meets_limits(scenario: &Scenario, run: &RunSummary, program: &ProgramResult) -> bool {
-    let counts =
-        |program: &ProgramResult| program.repeated_writes.as_ref().map(RepeatedWrites::weight);
-    let has_most = programs_of(run).all(|other| counts(other) <= counts(program));
-    let mut limits = scenario.expectations.clone();
-    limits.retain(|limit| {
-        if let Some(Clients::Named(name)) = &limit.subject.clients {
-            *name == program.name
-        } else {
-            has_most
-        }
-    });
-    let measures: Vec<_> = run.measures.iter().collect();
-    let results = evaluate(&limits, &measures);
-    results
-        .iter()
-        .all(|result| result.outcome == ExpectationOutcome::Met)
 }
 
 impl ProgramFailure {

@@ -56,6 +56,7 @@ impl ProgramHunted {
     pub(super) fn new(scenario: &Scenario) -> Self {
         Self {
             faults: TriedFaults::none(scenario),
+            not_checked: super::limits::not_applied(scenario).into_iter().collect(),
             ..Self::default()
         }
     }

@@ -8,6 +8,7 @@
 mod failure;
 mod found;
 mod kinds;
+mod limits;
 mod moments;
 mod open_slot;
 mod search;
@@ -75,10 +76,9 @@ impl ProgramHunt {
     #[must_use]
     pub fn new(drill: Drill) -> Self {
         let (mut base, scenario) = (drill.keys(), drill.scenario());
-        // The other limits fit only the steps of the drill.
-        let limits = base.get("expect").and_then(limits_of_repeats);
+        let limits = Some(limits::applied(scenario)).filter(|limits| !limits.is_empty());
         base.retain(|key, _| !["expect", "question", "sweep"].contains(&key));
-        base.extend(limits.map(|limits| ("expect".to_owned(), limits)));
+        base.extend(limits.map(|limits| ("expect".to_owned(), limits.into())));
         replace_passwords(&mut base);
         let without_clients = table([("clients", Value::Array(Vec::new()))]);
         base.entry("workload").or_insert(without_clients.into());
@@ -150,10 +150,11 @@ impl ProgramHunt {
     /// Why a run in which no program has failed does not show that they survive its faults, and meet the limits.
     fn doubt_of(&self, run: &RunSummary) -> Option<String> {
         let has_none = programs_of(run).all(|program| program.repetition().is_none());
+        let mut limits = self.drill.scenario().expectations.iter();
         let limited = run
             .measures
             .as_ref()
-            .filter(|_| has_none && self.base.contains_key("expect"));
+            .filter(|_| has_none && limits.any(|limit| limit.measure == Measure::RepeatedWrites));
         let uncounted =
             limited.and_then(|measures| measures.why_incomplete(Measure::RepeatedWrites));
         doubt_of_survival(run).or(uncounted.map(|why| format!("repeated-writes is unknown: {why}")))
@@ -183,16 +184,6 @@ impl ProgramHunt {
             kind,
         }
     }
-}
-
-/// That part of `[expect]`, or of a table in it.
-fn limits_of_repeats(limits: &Value) -> Option<Value> {
-    let kept = limits.as_table()?.iter().filter_map(|(key, value)| {
-        let own = (key == Measure::RepeatedWrites.name()).then(|| value.clone());
-        Some((key.clone(), own.or_else(|| limits_of_repeats(value))?))
-    });
-    let kept: Table = kept.collect();
-    (!kept.is_empty()).then(|| kept.into())
 }
 
 /// Steps can name only the programs that the drill lists.
@@ -232,8 +223,10 @@ fn doubt_of_survival(run: &RunSummary) -> Option<String> {
         Issue::ProgramFailed(why) | Issue::NotJudged(why) => {
             of_program.clone().or_else(|| Some(why.to_string()))
         }
-        // A hunt causes outages on purpose, and expects nothing of them.
+        // A hunt causes outages and losses on purpose, and expects nothing of them.
         Issue::RefusedReplica
+        | Issue::UnexpectedLoss(_)
+        | Issue::Caveat(_)
         | Issue::UnexpectedOutage(_)
         | Issue::Step(..)
         | Issue::Limit(_)

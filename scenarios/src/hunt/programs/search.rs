@@ -82,7 +82,11 @@ impl Drill {
             let drill = hunt.drill_of(case, file).ok();
             found.report = drill.and_then(|drill| drill.write_report(case.seed));
         }
-        found.repetitions().for_each(|words| warnings::show(&words));
+        let not_applied = super::limits::not_applied(self.scenario());
+        found
+            .repetitions()
+            .chain(not_applied)
+            .for_each(|words| warnings::show(&words));
         if let Ok(Some(reason)) = self.why_real_time() {
             warnings::show(
                 &(reason.note() + " Code that still ran when its drill was over gave no verdict."),

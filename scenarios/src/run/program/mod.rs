@@ -77,7 +77,7 @@ impl Function {
             .chain([&self.launch])
             .cloned()
             .collect();
-        scenario.limit_each_program();
+        scenario.limit_only_programs();
     }
 }
 

@@ -268,7 +268,7 @@ fn a_limit_is_about_each_program_and_a_step_hits_only_the_one_that_it_names() {
 
 #[test]
 fn the_gap_of_a_program_includes_its_connects_to_a_dead_node() {
-    let keys = "duration = '6s'\nexpect.write-gap = ['max > 3s', 'max < 5s']\nstep = [{ at = '1s', crash = 'm1', restart-after = '1500ms' }]";
+    let keys = "duration = '6s'\nexpect.loss = 'any'\nexpect.write-gap = ['max > 3s', 'max < 5s']\nstep = [{ at = '1s', crash = 'm1', restart-after = '1500ms' }]";
     for outcome in both(one_master(keys).program("shop", work)) {
         outcome.assert_valid();
     }

@@ -58,6 +58,38 @@ fn a_write_that_is_repeated_is_found_and_stays_a_regression_until_it_is_fixed() 
     assert!(text(1).starts_with("No program failed in 1 drill and 1 regression."));
 }
 
+/// Writes to m1 or r1, and waits for so long when neither takes the write.
+async fn back_off(cluster: Cluster, ms: u64) {
+    let mut links = [0, 3].map(|node| Link::to(node, &cluster));
+    while !cluster.is_over() {
+        if links[0].send("SET orders 1").await.is_err() {
+            links.reverse();
+            if links[0].send("SET orders 1").await.is_err() {
+                pause(ms).await;
+            }
+        }
+        pause(100).await;
+    }
+}
+
+#[test]
+fn a_hunt_limits_only_the_part_of_a_gap_that_is_the_fault_of_the_program() {
+    let limits = "expect = { write-gap = 'max < 1500ms', failovers = 'max == 0' }";
+    for (ms, is_late) in [(50, false), (5000, true)] {
+        let shop = Drill::parse(limits)
+            .unwrap()
+            .client("shop", move |cluster| back_off(cluster, ms));
+        let (_, text) = hunt(&shop, 3);
+        let said = "although it could reach a serving master";
+        assert_eq!(text.contains(said), is_late, "{text}");
+        assert_eq!(text.starts_with("No program failed"), !is_late, "{text}");
+        assert!(
+            is_late || text.contains("miss them by design: failovers max == 0."),
+            "{text}"
+        );
+    }
+}
+
 #[test]
 fn a_program_that_fails_by_itself_or_sends_nothing_gets_no_fault() {
     let (found, text) = hunt(

@@ -130,15 +130,20 @@ fn a_dead_seed_node_holds_up_a_new_process_but_a_health_check_holds_up_nothing()
 }
 
 #[test]
-fn a_limit_without_a_client_keeps_its_meaning_and_warns_if_it_hides_a_miss() {
-    for (limit, warns) in [
-        ("write-gap = 'max < 6s'", true),
-        ("write-gap = 'max < 12s'", false),
-        ("client.all.write-gap = 'max < 6s'", false),
+fn a_limit_that_names_no_client_holds_for_each_program() {
+    for (limit, passes) in [
+        ("write-gap = 'max < 6s'", false),
+        ("write-gap = 'max < 12s'", true),
+        ("client.all.write-gap = 'max < 6s'", true),
     ] {
         let outcome = hanging(&format!("expect.{limit}\n{STALL}")).run().unwrap();
-        let text = crate::one_line(outcome.assert_valid());
-        assert_eq!(text.contains("shop by itself has 9."), warns, "{text}");
+        let text = crate::one_line(&outcome);
+        assert_eq!(outcome.passed(), passes, "{text}");
+        assert_eq!(
+            text.contains("for each program: it was 9."),
+            !passes,
+            "{text}"
+        );
     }
 }
 

@@ -178,7 +178,7 @@ fn the_lost_writes_of_a_program_are_not_those_of_the_workload() {
     let all = summary.measures()[0].lost_acked_writes;
     // It writes ten times a second, and the replica is cut off for 0.9 s.
     let wanted = format!(
-        "shop lost 9 acknowledged writes. The drill's own clients lost {} acknowledged writes.",
+        "m1's shard lost 0.8 s of acknowledged writes. shop lost 9 acknowledged writes. The drill's own clients lost {} acknowledged writes.",
         all - 9
     );
     assert!(text(&summary).starts_with(&wanted), "{}", text(&summary));

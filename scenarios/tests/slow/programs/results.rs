@@ -90,7 +90,9 @@ fn a_program_that_ends_before_the_first_fault_meets_no_limit_and_a_data_command_
         (command("3s", "GET orders"), Pass),
         (command("3s", "INCRBY orders 0"), Pass),
     ] {
-        let text = format!("expect.client.shop.write-gap = 'max < 1s'\nstep = [{steps}]");
+        let text = format!(
+            "expect.loss = 'any'\nexpect.client.shop.write-gap = 'max < 1s'\nstep = [{steps}]"
+        );
         let done = drill(&text).client("shop", once).simulate(&|_| ()).unwrap();
         assert_eq!(done.summary.outcome, outcome, "{steps}");
     }

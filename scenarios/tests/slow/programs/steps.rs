@@ -11,22 +11,24 @@ use super::*;
 fn lives(step: &str) -> Vec<Vec<u128>> {
     let lives = Arc::new(Mutex::new(Vec::<Vec<u128>>::new()));
     let shared = Arc::clone(&lives);
-    let drill =
-        drill(&format!("step = [{{ at = '1050ms', {step} }}]")).client("shop", move |cluster| {
-            let (lives, own) = (Arc::clone(&shared), cluster.clone());
-            let life = lives.lock().unwrap().len();
-            lives.lock().unwrap().push(Vec::new());
-            async move {
-                tokio::spawn(async move {
-                    while !own.is_over() {
-                        lives.lock().unwrap()[life]
-                            .push(own.now().duration_since(UNIX_EPOCH).unwrap().as_millis());
-                        pause(500).await;
-                    }
-                });
-                count(cluster, 100).await;
-            }
-        });
+    let drill = drill(&format!(
+        "expect.loss = 'any'\nstep = [{{ at = '1050ms', {step} }}]"
+    ))
+    .client("shop", move |cluster| {
+        let (lives, own) = (Arc::clone(&shared), cluster.clone());
+        let life = lives.lock().unwrap().len();
+        lives.lock().unwrap().push(Vec::new());
+        async move {
+            tokio::spawn(async move {
+                while !own.is_over() {
+                    lives.lock().unwrap()[life]
+                        .push(own.now().duration_since(UNIX_EPOCH).unwrap().as_millis());
+                    pause(500).await;
+                }
+            });
+            count(cluster, 100).await;
+        }
+    });
     assert_eq!(run(&drill).0.outcome(), Pass);
     let lives = lives.lock().unwrap();
     let tenths = |life: &Vec<u128>| {

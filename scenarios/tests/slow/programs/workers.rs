@@ -21,7 +21,12 @@ enum OnError {
 }
 
 fn with_fault(fault: &str) -> Drill {
-    let settings = ["cluster.masters=2", "duration=9s", "converge-within=9s"];
+    let settings = [
+        "cluster.masters=2",
+        "duration=9s",
+        "converge-within=9s",
+        "expect.loss=any",
+    ];
     let drill = drill(&format!("step = [{{ at = '3s', {fault} }}]"));
     settings
         .iter()

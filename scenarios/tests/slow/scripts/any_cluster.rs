@@ -46,16 +46,18 @@ proptest! {
 
 #[test]
 fn a_cluster_is_not_healthy_while_a_master_waits_to_shut_down() {
-    let drill = Drill::parse("").unwrap().script(|cluster| {
-        cluster.step("stall = 'r1'\nfor = '20ms'")?;
-        cluster.command("m1", "SET orders 1")?;
-        let began = cluster.now();
-        cluster.step("restart = 'm1'")?.allow_outage();
-        cluster.wait_until_healthy()?;
-        // A master that has started waits for 2 s.
-        assert!((cluster.now() - began).as_secs() >= 2);
-        Ok(())
-    });
+    let drill = Drill::parse("expect.loss = 'any'")
+        .unwrap()
+        .script(|cluster| {
+            cluster.step("stall = 'r1'\nfor = '20ms'")?;
+            cluster.command("m1", "SET orders 1")?;
+            let began = cluster.now();
+            cluster.step("restart = 'm1'")?.allow_outage();
+            cluster.wait_until_healthy()?;
+            // A master that has started waits for 2 s.
+            assert!((cluster.now() - began).as_secs() >= 2);
+            Ok(())
+        });
     drill.seeds(0..8).run().unwrap().assert_valid();
 }
 

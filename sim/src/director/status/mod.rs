@@ -85,6 +85,8 @@ pub struct Info {
     pub is_refused: Option<bool>,
     /// Whether it has evicted keys since it started.
     pub has_evicted: Option<bool>,
+    /// Whether it has data of `[data]`.
+    pub has_cold_data: Option<bool>,
     /// Bytes that it sent on the cluster bus since it started.
     pub bus_bytes_sent: Option<u64>,
     /// See [`redrill_node::Fact::Keyspace`].

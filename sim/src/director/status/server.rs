@@ -155,6 +155,7 @@ impl Fields<'_> {
             unfinished_copies: in_sync.then_some(0),
             is_refused: in_sync.then_some(false),
             has_evicted: None,
+            has_cold_data: None,
             bus_bytes_sent: self.get("cluster_stats_bytes_sent"),
             data_version: None,
         })

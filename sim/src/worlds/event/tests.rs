@@ -457,6 +457,7 @@ fn assert_statuses_are_equal(simulation: &mut Simulation) {
                 unfinished_copies: None,
                 is_refused: None,
                 has_evicted: None,
+                has_cold_data: None,
                 bus_bytes_sent: None,
                 data_version: None,
                 ..status.info()

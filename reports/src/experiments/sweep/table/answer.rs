@@ -19,7 +19,7 @@ use crate::experiments::tuning::busy_threshold::{
     BUSY_REASON, NewTimeout, is_busy_threshold, lower_threshold, set_busy_threshold,
 };
 use crate::results::lead::Lead;
-use crate::results::summary::command_line;
+use crate::results::summary::{DrillOutcome, command_line, measured};
 use crate::text::{TERMINAL_WIDTH, counted, wrapped};
 
 const AMONG_MET: &str = "of those that are shown to meet every objective";
@@ -56,7 +56,11 @@ pub fn answer(sweep: &Sweep) -> Lead {
             lead.headline = format!("{what} in {count} of {all}. {}", lead.headline);
         }
     }
-    lead.is_alarm |= sweep.data.rules_out_all();
+    if let Some(limits) = page.limits() {
+        lead.headline = format!("{limits} {}", lead.headline);
+    }
+    lead.is_alarm |=
+        sweep.data.rules_out_all() || sweep.data.outcome_of_limits() != DrillOutcome::Pass;
     if sweep.statistics.iter().any(|it| it.invalid > 0) {
         lead.headline = format!(
             "Some runs failed a check of elections, slot coverage or data; see the notes. {}",
@@ -74,6 +78,13 @@ pub(crate) fn section(sweep: &Sweep, lead: &Lead, has_basis: bool) -> Section {
         let page = Page::new(sweep);
         lines.push(format!("Writes stop {}.", page.outages(value)));
         lines.push(format!("Lost: {}.", page.losses(value)));
+    }
+    lines.extend(sweep.data.caveats());
+    if !sweep.data.not_applied.is_empty() {
+        lines.push(format!(
+            "Not applied: {}.",
+            sweep.data.not_applied.join(", ")
+        ));
     }
     lines.push(lead.to_do.clone());
     if has_basis {
@@ -219,6 +230,46 @@ impl Page<'_> {
         format!("Do not lower cluster-node-timeout yet. {why}")
     }
 
+    /// Which values meet the limits of `[expect]`. `None` if it has none.
+    fn limits(&self) -> Option<String> {
+        const MOST_NAMED: usize = 5;
+        let data = &self.sweep.data;
+        let all = 0..data.configurations.len();
+        let is_met =
+            |index: &usize| data.configurations[*index].judged_by_limits() == Judgement::Met;
+        let met: Vec<usize> = all.clone().filter(is_met).collect();
+        let paths = varied(self.sweep).join(", ");
+        Some(match met.len() {
+            _ if !data.has_limits() => return None,
+            0 => {
+                let best =
+                    all.min_by_key(|index| data.configurations[*index].judged_by_limits())?;
+                let unmet = data.configurations[best].unmet_limits();
+                let worst = unmet.iter().max_by_key(|result| result.outcome)?;
+                let what = if data.configurations[best].judged_by_limits() == Judgement::Missed {
+                    "No value meets"
+                } else {
+                    "No value is shown to meet"
+                };
+                format!(
+                    "{what} the limits of the drill. With {}, the result for {} is {}.",
+                    self.words(best),
+                    worst.text,
+                    measured(worst)
+                )
+            }
+            count if count == all.len() => "All values meet the limits of the drill.".to_owned(),
+            1..=MOST_NAMED => format!(
+                "Only {paths} {} meets the limits of the drill.",
+                self.names(&met)
+            ),
+            count => format!(
+                "{count} of {} configurations meet the limits of the drill.",
+                all.len()
+            ),
+        })
+    }
+
     /// What a sweep has found that advises no value.
     fn met_with(&self) -> String {
         const MOST_NAMED: usize = 6;
@@ -357,7 +408,7 @@ impl Page<'_> {
             let name = self.values(index).join(", ");
             match advice.judgement(index)? {
                 Judgement::Missed => {
-                    // Without one, its cluster did not recover, or a program failed.
+                    // Without one, it misses a limit of the drill, its cluster did not recover, or a program failed.
                     let missed = self.objectives(index, Judgement::Missed);
                     let colon = if missed.is_empty() { "" } else { ": " };
                     Some(format!(

@@ -1,7 +1,10 @@
 //! Why a program has failed, or cannot be judged.
 
 use redrill_sim::log::output::last_lines;
+use redrill_sim::scenario::Expectation;
 use serde::{Deserialize, Serialize};
+
+use crate::text::short_time;
 
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -38,6 +41,8 @@ pub enum ProblemKind {
     Idle,
     /// Only in a hunt: its retries miss the limit for repeated writes.
     Repeated,
+    /// Only in a hunt: it misses a limit for its gap, although it could reach a serving master.
+    Late,
 }
 
 impl ProblemKind {
@@ -45,13 +50,38 @@ impl ProblemKind {
     #[must_use]
     pub const fn is_failure(self) -> bool {
         match self {
-            Self::Error | Self::Hung | Self::NeverWorked | Self::Stopped | Self::Repeated => true,
+            Self::Error
+            | Self::Hung
+            | Self::NeverWorked
+            | Self::Stopped
+            | Self::Repeated
+            | Self::Late => true,
             Self::GaveUp | Self::Idle => false,
         }
     }
 }
 
 impl Problem {
+    #[must_use]
+    pub fn late(program: &str, limit: &Expectation, gap_ms: f64) -> Self {
+        Self {
+            kind: ProblemKind::Late,
+            at_ms: 0.0,
+            words: format!(
+                "client {program} does not meet the limit {} {}",
+                limit.measure.name(),
+                limit.written()
+            ),
+            details: Some(format!(
+                "it had no success for {}, although it could reach a serving master",
+                short_time(gap_ms)
+            )),
+            output: Vec::new(),
+            subject: None,
+            failed_tests: Vec::new(),
+        }
+    }
+
     #[must_use]
     pub fn sentence(&self) -> String {
         format!("The {}.", self.clause().trim_end_matches(['.', ':']))

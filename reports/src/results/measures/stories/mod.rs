@@ -30,6 +30,7 @@ pub(super) use self::group::{Group, groups};
 pub(super) use self::log::Log;
 pub(crate) use self::moments::{MOST_LINES, Moment, arranged, lines};
 use self::of_loss::Loss;
+pub(super) use self::of_loss::by_shard as losses_by_shard;
 pub use self::story::{Story, StoryEvent, StoryEventKind};
 use crate::results::facts::{Blame, Impact, Lost};
 

@@ -9,15 +9,18 @@ use redrill_sim::trace::{Event, FaultKind, NodeNumber, PauseKind, ProcessChange}
 
 use super::log::node_of;
 use super::{Because, Log, Moment, StoryEventKind as Kind, Subject, Tale, replicas};
-use crate::history::{Absence, Cause, Failover, Fault, History, Span};
+use crate::history::{Absence, Cause, Failover, Fault, History, Span, since_ms};
 use crate::results::facts::{ClusterFact, DataFact, Lost, MasterFact, StoryFact, WhyLost};
+use crate::results::measures::{Extent, ShardLoss};
 
 pub(super) struct Loss<'a> {
     history: &'a History<'a>,
     log: &'a Log<'a>,
     first: &'a LostWrite,
     last: &'a LostWrite,
-    count: u64,
+    writes: Vec<&'a LostWrite>,
+    /// The index of the record of that event.
+    event: Option<usize>,
     /// The indexes of the records with which the ledger proves the cause, such as a crash and a promotion.
     proofs: Vec<usize>,
 }
@@ -51,22 +54,23 @@ impl<'a> Loss<'a> {
                 log,
                 first: write,
                 last: write,
-                count: 0,
+                writes: Vec::new(),
+                event,
                 proofs: proofs().collect(),
             });
             loss.last = write;
-            loss.count += 1;
+            loss.writes.push(write);
         }
         let mut all: Vec<Self> = groups.into_values().collect();
-        all.sort_by_key(|loss| Reverse(loss.count));
+        all.sort_by_key(|loss| Reverse(loss.writes.len()));
         all
     }
 
-    pub(super) fn tale(&self) -> Tale {
+    fn lost(&self) -> Lost {
         let heir = self.heir();
         let has_deleted = heir.is_some_and(|(node, at_us)| self.has_deleted(node, at_us));
-        let lost = Lost {
-            writes: self.count,
+        Lost {
+            writes: self.writes.len() as u64,
             node: self.last.node,
             why: self.why(has_deleted),
             is_by_last_restart: self
@@ -79,7 +83,11 @@ impl<'a> Loss<'a> {
             emptied: heir
                 .filter(|(node, at_us)| has_deleted || self.is_empty(*node, *at_us))
                 .map(|(node, _)| self.history.slots.shard(node)),
-        };
+        }
+    }
+
+    pub(super) fn tale(&self) -> Tale {
+        let lost = self.lost();
         let mut moments = self.faults();
         if let Some(failover) = self.failover() {
             moments.extend(self.of_failover(failover));
@@ -88,6 +96,29 @@ impl<'a> Loss<'a> {
         moments.extend(self.end(&lost));
         moments.extend(self.log.ends_of_faults(&moments, 0));
         Tale::new(Subject::Loss(lost), moments)
+    }
+
+    fn extent(&self) -> Extent {
+        let lost = self.lost();
+        // A node with an append-only file is empty only because the run is so young.
+        let is_emptied = lost.emptied.is_some() && !matches!(lost.why, WhyLost::NotOnDisk(_));
+        if is_emptied || self.first.cause == LossCause::Deleted {
+            Extent::AllKeys
+        } else {
+            Extent::SomeWrites
+        }
+    }
+
+    /// Whether a master has acknowledged it after it slept through its failover. It took no write while it slept, so that
+    /// is another loss than that of the writes before.
+    fn follows_pause(&self, write: &LostWrite) -> bool {
+        self.failover()
+            .zip(write.node)
+            .is_some_and(|(failover, master)| {
+                let at_us = failover.promotion.at_us;
+                let absence = self.history.nodes.absence_at(master, at_us);
+                write.acknowledged_us > at_us && absence.is_some_and(|absence| absence.is_paused)
+            })
     }
 
     fn failover(&self) -> Option<&Failover> {
@@ -212,7 +243,7 @@ impl<'a> Loss<'a> {
         })
     }
 
-    /// Whether a node had restarted without any data, and had received none by this time.
+    /// Whether a node had started without any data, and had received none by this time.
     fn is_empty(&self, node: NodeNumber, at_us: u64) -> bool {
         let is_start = |event: &Event| {
             matches!(
@@ -248,8 +279,11 @@ impl<'a> Loss<'a> {
             Cause::Stalled(PauseKind::Loading),
             Span::new(last.at_us, at_us + 1),
         );
+        let began_without_slots = self.history.trace.header.nodes[usize::from(node)]
+            .slots
+            .is_empty();
         is_start(&last.event)
-            && last.at_us > self.history.times.formed_us
+            && (last.at_us > self.history.times.formed_us || began_without_slots)
             && loading.is_none()
             && self.log.find(last.at_us, loads_nothing).is_some()
     }
@@ -391,6 +425,54 @@ impl<'a> Loss<'a> {
         moments.push(end.because(Because::of_loss(self.first.cause)));
         moments
     }
+}
+
+/// What each event has cost each shard, without the writes for whose loss the log shows no event.
+pub(in crate::results::measures) fn by_shard(log: &Log<'_>, lost: &[LostWrite]) -> Vec<ShardLoss> {
+    let history = log.history;
+    let mut events = BTreeMap::<_, (Extent, Vec<&LostWrite>)>::new();
+    for loss in Loss::all(log, lost)
+        .iter()
+        .filter(|loss| !loss.proofs.is_empty())
+    {
+        let (extent, heir) = (loss.extent(), loss.heir());
+        // A promotion can lose writes for several reasons, each with another first proof.
+        let event = heir.ok_or(loss.event);
+        for &write in &loss.writes {
+            let shard = heir.map(|(heir, _)| history.slots.shard(heir));
+            let Some(shard) = shard.or_else(|| {
+                history
+                    .slots
+                    .shard_of_slot(write.slot, write.acknowledged_us)
+            }) else {
+                continue;
+            };
+            let key = (shard, event, loss.follows_pause(write));
+            let (worst, writes) = events.entry(key).or_insert((extent, Vec::new()));
+            *worst = extent.max(*worst);
+            writes.push(write);
+        }
+    }
+    let clients = &history.trace.header.clients;
+    let losses = events.into_iter().map(|((shard, ..), (extent, writes))| {
+        let times_us = writes.iter().map(|write| write.acknowledged_us);
+        let senders = writes
+            .iter()
+            .map(|write| clients.get(usize::from(write.client)));
+        ShardLoss {
+            shard: history.model.name(shard),
+            extent,
+            span_ms: since_ms(
+                times_us.clone().fold(0, u64::max),
+                times_us.fold(u64::MAX, u64::min),
+            ),
+            writes: writes.len() as u64,
+            clients: senders
+                .map(|client| client.map(|client| client.name.clone()).unwrap_or_default())
+                .collect(),
+        }
+    });
+    losses.collect()
 }
 
 fn changes_persistence(command: &str) -> bool {

@@ -1,14 +1,12 @@
 //! The first paragraph: what clients saw, and what was lost.
 
-use std::collections::BTreeSet;
-
 use redrill_sim::checkers::{Invariant, RuleResult};
 use redrill_sim::scenario::{Measure, Statistic};
 
 use super::explanations::quiet_failovers;
 use super::{Assessment, Episode, RunSummary, Shown};
 use crate::results::facts::{Access, Aside, End, Felt, Impact, Resolution, Scope};
-use crate::results::measures::{Measures, programs};
+use crate::results::measures::{Extent, ShardLoss, Value, programs};
 use crate::results::words::lead::{self, OfRuns};
 use crate::results::words::{Said, losses, rows};
 
@@ -231,15 +229,32 @@ impl<'a> Assessment<'a> {
             .any(|run| run.lost_acked_writes > 0 || !run.lost_shards.is_empty())
     }
 
+    fn worst_loss(&self) -> Option<&'a ShardLoss> {
+        let worst = self.measures().filter_map(|run| run.shard_losses.first());
+        worst.max_by(|one, other| one.ms().total_cmp(&other.ms()))
+    }
+
     fn lost(&self, shown: Option<Shown<'a>>) -> Vec<Said> {
         let lost = self.statistic(Measure::LostAckedWrites, Statistic::Count);
         let by_client = shown
             .filter(|shown| !shown.facts.programs.is_empty() && !lost.at_least)
             .map(|shown| self.losses_by_client(shown));
+        // A single write spans no time.
+        let span = self
+            .worst_loss()
+            .filter(|worst| worst.extent == Extent::SomeWrites && worst.writes > 1);
         let mut all = Vec::new();
         if self.runs.len() == 1 {
-            let shards: Vec<&str> = self.measures().flat_map(emptied_shards).collect();
+            let is_whole = |worst: &&ShardLoss| {
+                lost == Value::exact(worst.writes as f64) && by_client.is_none()
+            };
+            if let Some(only) = span.filter(is_whole) {
+                return vec![losses::span_and_count(only)];
+            }
+            let shards = self.measures().flat_map(|run| &run.lost_shards);
+            let shards: Vec<&str> = shards.map(String::as_str).collect();
             all.extend((!shards.is_empty()).then(|| losses::all_keys(&shards)));
+            all.extend(span.map(losses::span));
             let total = (lost.value > 0.0).then(|| losses::count(lost.value as u64, lost.at_least));
             all.extend(by_client.unwrap_or_else(|| Vec::from_iter(total)));
             return all;
@@ -247,9 +262,10 @@ impl<'a> Assessment<'a> {
         let runs = self.runs.len() as u64;
         let emptied = self
             .measures()
-            .filter(|run| !emptied_shards(run).is_empty())
+            .filter(|run| !run.lost_shards.is_empty())
             .count() as u64;
         all.extend((emptied > 0).then(|| losses::all_keys_in_runs(emptied, runs)));
+        all.extend(span.map(losses::span_in_runs));
         let losing = self
             .measures()
             .map(|run| run.lost_acked_writes)
@@ -318,17 +334,4 @@ pub(super) fn stranded(run: Shown<'_>) -> impl Iterator<Item = &Aside> {
         })
     };
     run.facts.asides.iter().filter(is_new).take(MOST_ASIDES)
-}
-
-fn emptied_shards(run: &Measures) -> BTreeSet<&str> {
-    let of_losses = run.facts().into_iter().flat_map(|facts| {
-        facts
-            .losses()
-            .filter_map(|lost| Some(facts.names.node(lost.emptied?)))
-    });
-    run.lost_shards
-        .iter()
-        .map(String::as_str)
-        .chain(of_losses)
-        .collect()
 }

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use indexmap::IndexSet;
 
-use super::{Assessment, RunSummary};
+use super::{Assessment, DrillOutcome, RunSummary};
 use crate::results::measures::programs::ProgramResult;
 use crate::results::summary::unknown_servers;
 
@@ -24,20 +24,21 @@ impl Assessment<'_> {
                 .iter()
                 .map(ToString::to_string),
         );
-        notes.extend(runs.flat_map(|run| run.assumed.clone()));
+        notes.extend(runs.clone().flat_map(|run| run.assumed.clone()));
+        if self.outcome() == DrillOutcome::Inconclusive {
+            // The verdict has these.
+            for caveat in runs.flat_map(|run| &run.caveats) {
+                notes.shift_remove(&caveat.words);
+            }
+        }
         notes.into_iter().collect()
     }
 
     /// The problems of the user's code that do not change the verdict.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let hidden_miss = self.runs.iter().find_map(|run| {
-            let text = run.measures.as_ref()?.hidden_miss.as_ref()?;
-            Some(self.with_seed(run, text))
-        });
         let spared = self.spared_programs().into_iter().map(|said| said.text);
-        let all = hidden_miss.into_iter().chain(self.repeated_writes());
-        all.chain(spared).collect()
+        self.repeated_writes().into_iter().chain(spared).collect()
     }
 
     /// The worst first. Of several runs, only that.

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use redrill_sim::checkers::Invariant;
 use redrill_sim::scenario::Statistic;
+use redrill_sim::scenario::caveat::CaveatKind;
 
 use super::{Assessment, Shown};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
-use crate::results::measures::{Measures, Subject};
+use crate::results::measures::{ShardLoss, Subject};
 use crate::results::summary::failures::{misses_too, why_undecided};
 use crate::results::summary::{DrillOutcome, Issue, RunSummary, measured};
 use crate::results::words::{Said, verdict};
@@ -28,11 +29,17 @@ impl Assessment<'_> {
         }
         // What could not be judged does not change such a verdict.
         if self.outcome() > DrillOutcome::Inconclusive {
-            issues.retain(|issue| !matches!(issue, Issue::NotJudged(_)));
+            issues.retain(|issue| !matches!(issue, Issue::NotJudged(_) | Issue::Caveat(_)));
         }
         issues.sort_by_key(|issue| issue.key());
         // Several limits can share a line.
         issues.dedup_by(|next, last| next.key() == last.key() && !matches!(next, Issue::Limit(_)));
+        let kinds: Vec<CaveatKind> = issues
+            .iter()
+            .copied()
+            .filter_map(Issue::caveat)
+            .map(|caveat| caveat.kind)
+            .collect();
         let mut all: Vec<Said> = Vec::new();
         for said in issues
             .into_iter()
@@ -45,7 +52,23 @@ impl Assessment<'_> {
         }
         let met = self.limits - self.unmet.len();
         all.extend((met > 0 && !self.unmet.is_empty()).then(|| verdict::other_limits(met)));
+        all.extend(
+            self.unexpected_loss()
+                .into_iter()
+                .flat_map(|loss| verdict::unexpected_loss(loss, false)),
+        );
+        all.extend((!kinds.is_empty()).then(|| verdict::how_to_accept(&kinds)));
         all
+    }
+
+    /// The worst one. No line lets a run pass that stays down or breaks an invariant, so such runs have none.
+    fn unexpected_loss(&self) -> Option<&ShardLoss> {
+        let recovered = self
+            .runs
+            .iter()
+            .filter(|run| !run.is_down() && run.outcome() != DrillOutcome::InvariantBroken);
+        let losses = recovered.filter_map(|run| run.unexpected_loss.as_ref());
+        losses.max_by(|one, other| one.ms().total_cmp(&other.ms()))
     }
 
     /// If that is the worst issue.
@@ -55,16 +78,13 @@ impl Assessment<'_> {
     }
 
     fn passed(&self) -> Vec<Said> {
-        let mut all = vec![if self.has_lost_data() {
-            verdict::passed_with_loss(self.limits_losses)
+        let mut all = if self.has_normal_loss() {
+            vec![verdict::passed(self.limits), verdict::normal_loss()]
+        } else if self.has_lost_data() {
+            vec![verdict::allowed_loss()]
         } else {
-            verdict::passed(self.limits)
-        }];
-        all.extend(
-            self.measures()
-                .any(Measures::has_lost_clients)
-                .then(verdict::lost_clients),
-        );
+            vec![verdict::passed(self.limits)]
+        };
         let is_cut_short = self
             .measures()
             .flat_map(|run| &run.programs)
@@ -103,6 +123,12 @@ impl Assessment<'_> {
             Issue::UnexpectedOutage(words) => self
                 .unexpected()
                 .unwrap_or_else(|| vec![Said::quote(format!("The {words}."))]),
+            Issue::UnexpectedLoss(_) => return Vec::new(),
+            Issue::Caveat(first) => {
+                let all = runs.first().into_iter().flat_map(|run| &run.caveats);
+                let same = all.filter(|caveat| caveat.kind == first.kind).take(MOST);
+                same.map(|caveat| Said::quote(&caveat.words)).collect()
+            }
             Issue::Step(step, number) => vec![verdict::missed_step(step, number)],
             Issue::Limit(limit) => vec![self.of_limit(limit)],
             Issue::Interrupted => vec![verdict::interrupted(self.runs.len())],

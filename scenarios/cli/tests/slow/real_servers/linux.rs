@@ -191,7 +191,7 @@ fn what_has_no_effect_is_named_once() {
             return setsockopt(socket(AF_INET, SOCK_STREAM, 0), SOL_SOCKET, SO_SNDBUF, &(int){4096}, sizeof(int));
         }";
     let module = drill.compile("module.so", "-shared", code);
-    drill.ends_with(0, &["--set", "duration=1s", "--load-module", &module]);
+    drill.ends_with(103, &["--set", "duration=1s", "--load-module", &module]);
     let limits = drill.limits();
     let names = [
         "`alarm`",

@@ -263,8 +263,7 @@ fn a_snapshot_with_a_part_of_an_import_explains_the_loss_of_the_rest() {
     };
     let done = Drill::new(SNAPSHOT_DURING_IMPORT).run(&server, &[]);
     assert!(
-        done.out
-            .contains("10 writes were acknowledged and then lost"),
+        done.out.contains("lost 1.7 s of acknowledged writes (10)"),
         "{}",
         done.out
     );

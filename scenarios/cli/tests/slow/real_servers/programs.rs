@@ -105,7 +105,7 @@ asyncio.run(main())",
 fn the_writes_of_a_program_move_with_their_slot_and_are_lost_with_its_new_master() {
     needs!(RedisServer, RedisPy);
     let moved = "[[step]]\nat = '1s'\nmove-slots = { slots = '15495', from = 'm3', to = 'm2' }\n";
-    let restart = "[[step]]\nat = '3s'\ncrash = 'm2'\nrestart-after = '300ms'\nexpect = 'any'\n";
+    let restart = "[[step]]\nat = '3s'\ncrash = 'm2'\nrestart-after = '300ms'\nexpect = 'any'\n[expect]\nloss = 'any'\n";
     for (steps, lost) in [(moved.to_owned(), 0), (format!("{moved}{restart}"), 20)] {
         let drill = Drill::new(&steps);
         let command = drill.python(
@@ -125,7 +125,7 @@ fn keys_that_expire_hide_a_loss_only_if_they_are_gone_before_the_failover() {
     let [late, early] =
         ["1h", "50ms"].map(|ttl| drill.ends_with(0, &["--set", &format!("workload.ttl={ttl}")]));
     assert!(
-        late.contains("9 writes were acknowledged and then lost")
+        late.contains("lost 0.8 s of acknowledged writes (9)")
             && !late.contains("keys that expire"),
         "{late}"
     );

@@ -121,9 +121,10 @@ fn a_module_gets_its_settings_and_answers_its_command() {
 #[test]
 fn a_result_names_a_socket_option_that_had_no_effect() {
     needs!(RedisServer);
-    let printed = |config: &str| Drill::new(config).ends_with(0, &["--set", "duration=1s"]);
-    assert!(printed("tcp-keepalive = 5\n").contains("the simulation ignores"));
-    assert!(!printed("").contains("the simulation ignores"));
+    let printed =
+        |config: &str, code| Drill::new(config).ends_with(code, &["--set", "duration=1s"]);
+    assert!(printed("tcp-keepalive = 5\n", 103).contains("the simulation ignores"));
+    assert!(!printed("", 0).contains("the simulation ignores"));
 }
 
 #[test]

@@ -98,7 +98,7 @@ impl Page {
 
 fn explanation(run: &RunSummary) -> Option<String> {
     let all = run.explanations().into_iter();
-    let sentences = all.filter(|sentence| !run.assumed.contains(sentence));
+    let sentences = all.filter(|sentence| !run.notes().contains(sentence));
     let sentences = Vec::from_iter(run.error.clone().into_iter().chain(sentences).take(2));
     (!sentences.is_empty()).then(|| format!("Seed {}: {}", run.seed, sentences.join(" ")))
 }

@@ -288,7 +288,7 @@ fn assumed(layout: &Layout, results: &[Tested]) -> Vec<Sentence> {
     let of_runs = results
         .iter()
         .flat_map(|it| &it.trials)
-        .flat_map(|it| it.summary.assumed.iter().cloned());
+        .flat_map(|it| it.summary.notes().iter().cloned());
     let servers = layout
         .scenario
         .unknown_servers

@@ -144,7 +144,7 @@ pub(crate) fn of_settings(chosen: &ChosenSettings<'_>) -> Vec<Diagnostic> {
 
 /// Other unknown directives are probably those of a newer server, or of a module. [`Config::suggest`] would take many of
 /// these for typos, and knows only one engine.
-fn of_typo(name: &str) -> Option<String> {
+pub(crate) fn meant_by(name: &str) -> Option<&'static str> {
     if Config::directive(name).is_some() {
         return None;
     }
@@ -153,7 +153,11 @@ fn of_typo(name: &str) -> Option<String> {
     let with_hyphens = name.replace('_', "-");
     let edits = |known: &&str| strsim::damerau_levenshtein(&with_hyphens, known);
     let nearest = known.flatten().min_by_key(edits);
-    let meant = nearest.filter(|known| edits(known) <= 1)?;
+    nearest.filter(|known| edits(known) <= 1)
+}
+
+fn of_typo(name: &str) -> Option<String> {
+    let meant = meant_by(name)?;
     Some(format!(
         "redrill knows no directive {name}, so the drill runs without it. If it means {meant}, correct it: a server does \
          not start with an unknown directive."

@@ -1,6 +1,6 @@
 //! Finds the values of a number at which a drill begins to fail, or stops failing.
 
-mod verdict;
+pub(super) mod verdict;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -159,7 +159,7 @@ impl Search {
             scale: Scale::new([find.low, find.high], &find.unit, PRECISION, false),
             lines: PlannedLine::all(&arguments.axes),
             fixed: arguments.fixed,
-            text: file.text.clone() + base.cluster_text.as_deref().unwrap_or_default(),
+            text: base.identity(&file),
             base: base.scenario,
             warnings: base.warnings,
             assumptions,
@@ -385,6 +385,11 @@ impl Search {
     /// As [`Self::run`]; also if the runs cannot be saved.
     pub fn run_watched(&self, watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
         let run = |key: &Key| self.trial(key);
+        // We cannot know whether a program is still the same.
+        let watch = Watch {
+            folder: watch.folder.filter(|_| self.base.processes.is_empty()),
+            ..watch
+        };
         let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
         let lines = (0..self.lines.len()).map(|line| self.search(line, &mut bench));
         let lines = trials::unless_stopped(lines.collect())?;

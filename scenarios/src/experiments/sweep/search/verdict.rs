@@ -28,7 +28,7 @@ impl Limits {
             return "OfDrill".to_owned();
         };
         let each = limits.iter().map(|limit| {
-            let Expectation { measure, statistic, comparison, bound, text, line, subject: _ } = limit;
+            let Expectation { measure, statistic, comparison, bound, text, line, subject: _, author: _ } = limit;
             format!(
                 "Expectation {{ measure: {measure:?}, statistic: {statistic:?}, comparison: {comparison:?}, \
                  bound: {bound:?}, text: {text:?}, line: {line} }}"
@@ -91,6 +91,17 @@ impl Limits {
         let note = "A stall or a cut that lasts for the node-timeout is a real failure, so its failover does not count as \
                     false. To find where failovers begin, use \"failovers max <= 0\".";
         let mut notes = Vec::from_iter((is_false_only && has_absence).then(|| note.to_owned()));
+        let own = scenario
+            .expectations
+            .iter()
+            .filter(|limit| limit.is_of_user());
+        let own: Vec<&str> = own.map(|limit| limit.text.as_str()).collect();
+        if matches!(self, Self::Given(_)) && !own.is_empty() {
+            notes.push(format!(
+                "--expect replaces these limits of the drill: {}.",
+                own.join(", ")
+            ));
+        }
         let is_of_many = |limit: &&Expectation| {
             matches!(
                 limit.statistic,
@@ -109,8 +120,12 @@ impl Limits {
 
     fn limits(&self, scenario: &Scenario) -> Vec<Expectation> {
         match self {
-            Self::OfDrill => scenario.expectations.clone(),
-            Self::Given(limits) => limits.clone(),
+            Self::OfDrill => scenario.limits(),
+            Self::Given(limits) => Scenario {
+                expectations: limits.clone(),
+                ..scenario.clone()
+            }
+            .limits(),
         }
     }
 
@@ -150,11 +165,13 @@ impl Limits {
             Issue::Step(..) => matches!(self, Self::OfDrill),
             // A search passes through the lengths that are too short for a failover, so such an outage is no surprise.
             Issue::RefusedReplica | Issue::UnexpectedOutage(_) => false,
+            // It causes harm on purpose, and gives no verdict that a caveat could weaken.
+            Issue::UnexpectedLoss(_) | Issue::Caveat(_) => false,
         }
     }
 }
 
-fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
+pub(in super::super) fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
     let statistic = match goal.statistic {
         GoalStatistic::Max => Statistic::Max,
         GoalStatistic::Quantile(share) => Statistic::Percentile(share * 100.0),
@@ -171,6 +188,7 @@ fn for_one_run(goal: &Goal) -> Result<Expectation, InvalidDrill> {
     Ok(Expectation {
         measure: goal.measure,
         subject: Default::default(),
+        author: Default::default(),
         statistic,
         comparison: goal.comparison,
         bound: goal.bound,
@@ -210,6 +228,8 @@ fn why(issue: Issue<'_>, run: &RunSummary) -> String {
         Issue::NotRecovered
         | Issue::RefusedReplica
         | Issue::UnexpectedOutage(_)
+        | Issue::UnexpectedLoss(_)
+        | Issue::Caveat(_)
         | Issue::Interrupted => Assessment::new([run], &[]).headline(),
     }
 }

@@ -334,7 +334,7 @@ impl RealCluster {
     }
 
     /// What the parts that we have understood say about the next start.
-    fn declared(&self, name: &str) -> Fact<'_> {
+    pub(crate) fn declared(&self, name: &str) -> Fact<'_> {
         let arguments = || self.sources_of(SourceKind::Arguments);
         let files = self
             .sources_of(SourceKind::ConfigMap)

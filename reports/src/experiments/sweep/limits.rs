@@ -1,0 +1,76 @@
+//! The limits of `[expect]` in a sweep. They are judged as `redrill run` does, for the runs of each configuration.
+
+use std::collections::BTreeSet;
+
+use super::{Configuration, Judgement, SweepData, distinct};
+use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
+use crate::results::summary::{DrillOutcome, Issue, evaluate_runs};
+
+impl Configuration {
+    pub(super) fn unmet_limits(&self) -> Vec<EvaluatedExpectation> {
+        if self.limits.is_empty() {
+            return Vec::new();
+        }
+        let mut results = evaluate_runs(&self.limits, &self.runs);
+        results.retain(|result| result.outcome != ExpectationOutcome::Met);
+        results
+    }
+
+    pub(super) fn judged_by_limits(&self) -> Judgement {
+        match self
+            .unmet_limits()
+            .iter()
+            .map(|result| result.outcome)
+            .max()
+        {
+            None | Some(ExpectationOutcome::Met) => Judgement::Met,
+            Some(ExpectationOutcome::NotEnoughData) => Judgement::Inconclusive,
+            Some(ExpectationOutcome::Missed) => Judgement::Missed,
+        }
+    }
+}
+
+impl SweepData {
+    pub(super) fn has_limits(&self) -> bool {
+        self.configurations
+            .iter()
+            .any(|configuration| !configuration.limits.is_empty())
+    }
+
+    /// Missed limits rule a configuration out. Here we ask whether one of the others proves them.
+    pub(super) fn outcome_of_limits(&self) -> DrillOutcome {
+        let mut usable = self
+            .configurations
+            .iter()
+            .filter(|configuration| !configuration.is_ruled_out());
+        let is_proved = !self.has_limits()
+            || usable.any(|configuration| configuration.judged_by_limits() == Judgement::Met);
+        if is_proved && self.caveats().is_empty() {
+            DrillOutcome::Pass
+        } else {
+            DrillOutcome::Inconclusive
+        }
+    }
+
+    /// Why the runs do not prove the limits and objectives.
+    pub(super) fn caveats(&self) -> Vec<String> {
+        if !self.has_goals() && !self.has_limits() {
+            return Vec::new();
+        }
+        let runs = self
+            .configurations
+            .iter()
+            .flat_map(|configuration| &configuration.runs);
+        let caveats = distinct(runs.clone().flat_map(|run| &run.caveats));
+        let mut all: Vec<String> = caveats
+            .into_iter()
+            .map(|caveat| Issue::Caveat(caveat).words())
+            .collect();
+        let simulations: BTreeSet<u32> = runs.filter_map(|run| run.simulation).collect();
+        all.extend(
+            (simulations.len() > 1)
+                .then(|| "Two versions of the simulation have made these runs.".to_owned()),
+        );
+        all
+    }
+}
