@@ -5,12 +5,13 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 /// The tables that some test reads.
-const PARTS: [&str; 14] = [
+const PARTS: [&str; 15] = [
     "agreement",
     "agreement-real",
     "audit",
     "evidence",
     "evidence-real",
+    "gates",
     "incidents",
     "plans",
     "plans-real",

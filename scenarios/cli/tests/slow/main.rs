@@ -15,6 +15,7 @@ mod command_line;
 mod diagnostics;
 mod docs;
 mod failures;
+mod gates;
 mod habits;
 mod hosts;
 mod import;

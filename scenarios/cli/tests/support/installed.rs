@@ -19,6 +19,7 @@ pub(crate) enum Tool {
     RedisServer,
     RedisCli,
     RedisPy,
+    Pytest,
     Ioredis,
     Shellcheck,
 }
@@ -26,11 +27,12 @@ pub(crate) enum Tool {
 impl Tool {
     /// Also reports a missing tool.
     pub(crate) fn is_missing(self) -> bool {
-        let python = std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned());
+        let python = python();
         let probe: &[&str] = match self {
             Self::RedisServer => &["redis-server", "--version"],
             Self::RedisCli => &["redis-cli", "--version"],
             Self::RedisPy => &[&python, "-c", "import redis.cluster"],
+            Self::Pytest => &[&python, "-c", "import pytest"],
             Self::Ioredis => &["node", "-e", "require.resolve('ioredis')"],
             Self::Shellcheck => &["shellcheck", "--version"],
         };
@@ -47,10 +49,16 @@ impl Tool {
             Self::RedisServer => "redis-server",
             Self::RedisCli => "redis-cli",
             Self::RedisPy => "the Python package redis",
+            Self::Pytest => "pytest",
             Self::Ioredis => "Node.js with ioredis",
             Self::Shellcheck => "shellcheck",
         }
     }
+}
+
+/// The interpreter that has the packages.
+pub(crate) fn python() -> String {
+    std::env::var("PYTHON").unwrap_or_else(|_| "python3".to_owned())
 }
 
 /// A test needs something that can be installed.
