@@ -6,7 +6,7 @@ use redrill_node::key_slot;
 use redrill_sim::scenario::{Cluster, NodeSpec, Scenario};
 use serde::{Deserialize, Serialize};
 
-use super::edit::{Edit, Fault, parse, set, time};
+use super::edit::{Edit, Fault, parse, section, set, time};
 
 /// These keys say what happens to a cluster, and not what it is.
 pub(super) const STORY_KEYS: [&str; 7] = [
@@ -66,6 +66,9 @@ impl Tour {
         }
         let duration_ms = u64::from(lasts_ms) + u64::from(FAULT_AT_MS + AFTER_FAULT_MS);
         set(keys.as_table_mut(), "duration", time(duration_ms));
+        if self == Self::CutZone {
+            set(section(&mut keys, "expect")?, "loss", "any".into());
+        }
         edits
             .iter()
             .try_fold(keys.to_string(), |text, edit| edit.apply(&text, cluster))

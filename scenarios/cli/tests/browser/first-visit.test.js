@@ -36,7 +36,7 @@ inLab("each story plays by itself to its end, and takes the place of the last on
   await lab.choose("#speed", "10");
   for (const [story, headline, last] of [
     ["Kill a master", /^Commands for m1's shard failed .* Nothing was lost/, /m1 is up again/],
-    ["Cut off a zone", /^\d+ writes were acknowledged and then lost/, /The resync erases/],
+    ["Cut off a zone", /^m1's shard lost [\d.]+ s of acknowledged writes/, /The resync erases/],
     ["Lose a write", /^1 write was acknowledged and then lost/, /The resync erases/],
   ]) {
     await lab.press(story);
