@@ -36,9 +36,11 @@ fn repair_that_keeps(node: &str, list: &str) -> String {
 #[track_caller]
 fn imported(text: &str, options: &[&str]) -> Scenario {
     let done = import(text, options);
-    // Some of these clusters are too small for a failover.
-    let is_read =
-        done.err.is_empty() || done.err.starts_with("AT RISK") && !done.err.contains("warning");
+    // Some of these clusters are too small for a failover. Only their step gets a warning then.
+    let of_step = usize::from(done.out.contains("# No failover follows"));
+    let is_read = done.err.is_empty()
+        || done.err.matches("warning").count() <= of_step
+            && (of_step > 0 || done.err.starts_with("AT RISK"));
     assert!(done.code == 0 && is_read, "{text}{}", done.err);
     redrill::internal::parse("made.toml", "made", &done.out, &[])
         .unwrap()
@@ -538,23 +540,11 @@ fn a_failover_is_expected_only_if_it_is_possible() {
         lines.map(|line| format!("{line}\n")).collect::<String>()
     };
     assert_eq!(expectation(SIX_NODES), Some(StepExpectation::Failover));
-    assert_eq!(
-        expectation(CLUSTER_CHECK),
-        Some(StepExpectation::NoFailover),
-        "two masters"
-    );
+    assert_eq!(expectation(CLUSTER_CHECK), None, "two masters");
     let masters: String = SIX_NODES.split_inclusive('\n').take(3).collect();
-    assert_eq!(
-        expectation(&masters),
-        Some(StepExpectation::NoFailover),
-        "no replicas"
-    );
+    assert_eq!(expectation(&masters), None, "no replicas");
     let frozen = SIX_NODES.replace(" slave ", " slave,nofailover ");
-    assert_eq!(
-        expectation(&frozen),
-        Some(StepExpectation::NoFailover),
-        "nofailover"
-    );
+    assert_eq!(expectation(&frozen), None, "nofailover");
     // m1 has no replica any more, so the drill kills m2.
     let scenario = imported(&without("3c363836"), &[]);
     assert_eq!(

@@ -29,7 +29,11 @@ pub(super) fn write(config: &ChosenSettings<'_>, text: &mut String, victim: usiz
     }
     text.push_str("restart-after = \"60s\"\n");
     if let Some(obstacle) = obstacle(imported, victim) {
-        let _ = writeln!(text, "expect = \"no-failover\"   # {obstacle}");
+        // Only the owner of the cluster can say that this is intended.
+        let _ = writeln!(
+            text,
+            "# No failover follows: {obstacle}. To allow that, add\n# expect = \"no-failover\""
+        );
         return;
     }
     let timeout = config
