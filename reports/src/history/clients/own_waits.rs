@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use redrill_sim::trace::{ClientNumber, FaultKind, NodeNumber};
+use redrill_sim::trace::{ClientNumber, NodeNumber};
 use rustc_hash::FxHashMap;
 
 use crate::history::{History, Span};
@@ -41,8 +41,8 @@ impl History<'_> {
             let hits_program = fault
                 .targets(self.trace)
                 .is_some_and(|targets| targets.clients.contains(&client));
-            // Bad links can hold up any command. A cut matters only while the node behind it is a master.
-            fault.kind == FaultKind::Degrade || hits_program && !fault.kind.affects_links()
+            // A cut matters only while the node behind it is a master.
+            hits_program && !fault.kind.affects_links()
         });
         all.extend(faults.map(|(_, active)| *active));
         let cuts = self.cuts_of(client);

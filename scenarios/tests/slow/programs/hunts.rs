@@ -74,7 +74,8 @@ async fn back_off(cluster: Cluster, ms: u64) {
 
 #[test]
 fn a_hunt_limits_only_the_part_of_a_gap_that_is_the_fault_of_the_program() {
-    let limits = "expect = { write-gap = 'max < 1500ms', failovers = 'max == 0' }";
+    let limits = "expect = { write-gap = 'max < 1500ms', failovers = 'max == 0' }
+        duration = '15s'\nstep = [{ at = '0s', degrade = { between = ['m2', 'm3'], delay = '1ms' } }]";
     for (ms, is_late) in [(50, false), (5000, true)] {
         let shop = Drill::parse(limits)
             .unwrap()
