@@ -39,6 +39,24 @@ fn what_a_run_has_not_simulated_keeps_it_from_passing() {
     assert_is_caveat("command-cost", &format!("{keys}\ndata.size = '1GB'"), keys);
     let data = |size| format!("config.maxmemory = '100mb'\ndata.size = '{size}'");
     assert_is_caveat("data-above-maxmemory", &data("1GB"), &data("10MB"));
+    for step in [
+        "run = 'CONFIG SET hz 10 maxmemory 100mb'",
+        "edit-config = 'maxmemory 100mb'",
+    ] {
+        let data =
+            |size| format!("data.size = '{size}'\nstep = [{{ at = '1s', {step}, on = 'm1' }}]");
+        assert_is_caveat("data-above-maxmemory", &data("1GB"), &data("10MB"));
+    }
+    let script = |body| {
+        format!(
+            "data.size = '1GB'\nstep = [{{ at = '1s', on = 'm1', run = \'\'\'EVAL \"{body}\" 0\'\'\' }}]"
+        )
+    };
+    assert_is_caveat(
+        "command-cost",
+        &script("return redis.call('keys', 'x*')"),
+        &script("return #KEYS"),
+    );
     let cut = |length| format!("step = [{{ at = '1s', cut = 'r1', for = '{length}' }}]");
     assert_is_caveat("short-faults", &cut("60s"), &cut("2s"));
     let each = |more| {
@@ -56,7 +74,11 @@ fn what_a_run_has_not_simulated_keeps_it_from_passing() {
 #[test]
 fn what_may_differ_in_the_real_cluster_weakens_only_a_limit() {
     for (word, keys) in [
-        ("ignored-settings", "config.tcp-keepalive = 1"),
+        ("ignored-settings", "config.maxmemory-clients = '1mb'"),
+        (
+            "ignored-settings",
+            "step = [{ at = '1s', run = 'config set replica-read-only no', on = 'r1' }]",
+        ),
         (
             "pod-features",
             "supervisor = { kind = 'statefulset', not-simulated = ['operator'] }",
@@ -69,7 +91,10 @@ fn what_may_differ_in_the_real_cluster_weakens_only_a_limit() {
     ] {
         assert_is_caveat(word, &format!("{keys}\n{LIMIT}"), keys);
     }
-    run(&format!("{START}\n{LIMIT}\nconfig.logfile = 'redis.log'")).assert_valid();
+    run(&format!(
+        "{START}\n{LIMIT}\nconfig = {{ logfile = 'redis.log', io-threads = 4, tcp-keepalive = 60 }}"
+    ))
+    .assert_valid();
     let no_loss = "expect.lost-acked-writes = 'max == 0'";
     assert_is_caveat(
         "unchecked-writes",

@@ -174,11 +174,9 @@ impl Nodes {
         let Some(node) = self.all.get_mut(usize::from(number)) else {
             return;
         };
-        let command = command.to_ascii_lowercase().replace(['"', '\''], "");
-        let words: Vec<&str> = command.split_whitespace().collect();
-        if let ["config", "set", directives @ ..] = &words[..] {
-            let (pairs, _) = directives.as_chunks();
-            let pairs = pairs.iter().map(|&[name, value]| (name, value));
+        let settings = redrill_sim::scenario::commands::settings(command);
+        if !settings.is_empty() {
+            let pairs = settings.iter().map(|(name, value)| (&**name, &**value));
             self.announcements.configure(number, pairs.clone());
             node.set_by
                 .extend(pairs.filter_map(|(name, _)| Some((name.to_owned(), step?))));

@@ -8,7 +8,7 @@
 //! values.
 
 use redrill_sim::scenario::{
-    Comparison, Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation, Unit,
+    Expectation, ExpectedStep, Measure, Per, Statistic, StepExpectation, Unit,
 };
 use serde::{Deserialize, Serialize};
 
@@ -142,7 +142,7 @@ pub(crate) fn evaluate_samples(expectation: &Expectation, runs: &[Sample]) -> Ev
     let outcome = range.map_or_else(
         || without_values(expectation, runs),
         |(least, most)| {
-            let is_met = |result| holds(result, expectation.comparison, bound);
+            let is_met = |result| expectation.comparison.holds(result, bound);
             match (is_met(least), is_met(most)) {
                 (true, true) => ExpectationOutcome::Met,
                 // `==` can still be met between them.
@@ -167,7 +167,7 @@ pub(crate) fn evaluate_samples(expectation: &Expectation, runs: &[Sample]) -> Ev
 
 /// An upper limit is met if nothing went wrong in any run.
 fn without_values(limit: &Expectation, runs: &[Sample]) -> ExpectationOutcome {
-    let allows = |value| holds(value, limit.comparison, limit.bound);
+    let allows = |value| limit.comparison.holds(value, limit.bound);
     if allows(0.0) && Sample::ceiling_of(runs).is_some_and(allows) {
         ExpectationOutcome::Met
     } else {
@@ -186,17 +186,6 @@ fn statistic(statistic: Statistic, sorted: &[f64]) -> Option<f64> {
         Statistic::Median => quantile(sorted, 0.5),
         Statistic::Percentile(percent) => quantile(sorted, percent / 100.0),
         Statistic::Count => Some(sorted.iter().sum()),
-    }
-}
-
-fn holds(measured: f64, comparison: Comparison, bound: f64) -> bool {
-    match comparison {
-        Comparison::Less => measured < bound,
-        Comparison::LessOrEqual => measured <= bound,
-        // Both are counts, or were written by hand, so they are exactly equal or not at all.
-        Comparison::Equal => measured.total_cmp(&bound).is_eq(),
-        Comparison::GreaterOrEqual => measured >= bound,
-        Comparison::Greater => measured > bound,
     }
 }
 
@@ -235,6 +224,8 @@ pub fn evaluate_steps(steps: &[ExpectedStep], run: &Measures) -> Vec<EvaluatedSt
 
 #[cfg(test)]
 mod tests {
+    use redrill_sim::scenario::Comparison;
+
     use super::*;
     use crate::results::measures::Failover;
     use crate::results::measures::{FailoverHow, StepMeasure};

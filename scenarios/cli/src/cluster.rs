@@ -6,15 +6,14 @@
 use std::path::{Path, PathBuf};
 
 use crate::exit::OrExit;
-use redrill::drill::is_of_cluster;
+use redrill::InvalidDrill;
 use redrill::drill::stand_ins::replace_passwords;
+use redrill::drill::{DrillFile, is_of_cluster};
 use redrill::internal::DeploymentFile;
-use redrill::{Drill, InvalidDrill};
 use redrill_node::ServerVersion;
 use redrill_operate::import::{ImportError, RealCluster};
 use redrill_operate::{RefusedConfig, replace_config};
 use redrill_reports::diagnostics::Severity;
-use redrill_sim::scenario::Expectation;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::import::{AccessArguments, Import, SourceArguments, Target, configuration};
@@ -99,9 +98,9 @@ impl<'c> Wanted<'c> {
         };
         let is_whole = file.is_none() && !self.takes_both;
         let copy = with_config(drill, config, self.engine, is_whole, self.out)?;
-        match self.own.filter(|_| is_whole) {
-            Some(own) => *own = copy,
-            None => *file = Some(copy),
+        match self.own {
+            Some(own) if is_whole => *own = copy,
+            Some(_) | None => *file = Some(copy),
         }
         Ok(())
     }
@@ -115,25 +114,21 @@ pub(crate) fn with_config(
     is_whole: bool,
     out: Option<&Path>,
 ) -> Result<PathBuf, Exit> {
-    let drill = Drill::from_file(drill)?;
-    let mut keys = drill.keys();
-    // In a copy, the limits of the library would become those of the user.
-    let has_own_limits = drill
-        .scenario()
-        .expectations
-        .iter()
-        .all(Expectation::is_of_user);
-    keys.retain(|key, _| {
-        is_of_cluster(key) || key == "workload" || is_whole && (key != "expect" || has_own_limits)
-    });
-    keys.insert("name".to_owned(), drill.scenario().name.as_str().into());
+    let drill = DrillFile::find(drill)?;
+    let mut keys = drill.unchecked_keys()?;
+    if !is_whole {
+        keys.retain(|key, _| is_of_cluster(key) || ["name", "workload"].contains(&key));
+    } else if drill.is_of_library() {
+        // In a copy, the limits of the library would become those of the user.
+        keys.remove("expect");
+    }
     let files = config
         .iter()
         .map(|path| Ok((path.display().to_string(), configuration(path)?)));
     let files: Vec<_> = files.collect::<Result<_, InvalidDrill>>()?;
     let warnings = replace_config(&mut keys, &files, engine).map_err(|refused| match refused {
         RefusedConfig::Invalid(invalid) => invalid.into(),
-        RefusedConfig::Typo(..) | RefusedConfig::NoLogin => Exit::InvalidDrill.because(refused),
+        RefusedConfig::Unusable(_) | RefusedConfig::NoLogin => Exit::InvalidDrill.because(refused),
     })?;
     for warning in warnings {
         input_warnings::give("warning", &warning);
@@ -190,6 +185,9 @@ pub(crate) fn is_list_of_nodes(text: &str) -> bool {
 
 fn save(source: &SourceArguments, out: Option<&Path>) -> Result<PathBuf, Exit> {
     let import = Import::read(source, "imported")?;
+    if let Err(why) = &import.config {
+        return Err(Exit::InvalidDrill.because(why));
+    }
     let diagnosis = &import.examined.diagnosis;
     let has_screen =
         diagnosis.outage.is_some() || diagnosis.is_unlike_its_drill || diagnosis.is_partial;

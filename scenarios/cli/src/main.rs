@@ -205,11 +205,10 @@ fn wanted_cluster(command: &mut Command) -> Option<Wanted<'_>> {
             reads_config_itself: check.reads_config(),
             out: Some(&check.out),
             engine: check.engine,
-            drill: check
-                .drills
-                .first()
-                .filter(|_| check.drills.len() == 1)
-                .map(|drill| drill.as_path()),
+            drill: match &check.drills[..] {
+                [only] => Some(only),
+                _ => None,
+            },
             ..Wanted::of(&mut check.cluster)
         },
         Command::Runbook(runbook) => Wanted {

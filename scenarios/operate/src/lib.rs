@@ -38,7 +38,7 @@ pub mod import;
 pub mod incident;
 pub mod verify;
 
-pub use advice::repair::config_of_drill::{RefusedConfig, replace_config};
+pub use advice::config_of_drill::{RefusedConfig, replace_config};
 pub use advice::repair::examined::{Diagnosed, Examined, Scripts};
 pub use advice::repair::imported_drill::ImportedDrill;
 pub use advice::repair::of_run::{add_repair, repaired_at_end};

@@ -102,9 +102,8 @@ impl Drill {
                 warnings::show(&Vec::from_iter(notes).join(" "));
             }
             let assessment = outcome.summary.assessment();
-            if let Some(loss) = assessment
-                .losses_of_programs()
-                .filter(|_| assessment.has_normal_loss())
+            if assessment.has_normal_loss()
+                && let Some(loss) = assessment.losses_of_programs()
             {
                 warnings::show(&format!(
                     "{loss} A normal failover can do that. To fail on it, set expect.lost-acked-writes."

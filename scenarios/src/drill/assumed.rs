@@ -23,19 +23,26 @@ pub(crate) fn listed(scenario: &Scenario) -> Option<String> {
     (!listed.is_empty()).then(|| format!("not in the drill, so assumed: {}", listed.join(", ")))
 }
 
-/// Gives a scenario the caveats that its file shows. A warning of a kind that the drill accepts has nothing more to say.
-pub(super) fn add_caveats(
+/// Gives a scenario the caveats of these warnings. Returns those to show: one that the drill accepts has nothing more to say.
+pub(crate) fn with_caveats(
     scenario: &mut Scenario,
-    warnings: &mut Vec<Diagnostic>,
-    unknowns: &[Unknown],
-) {
+    mut warnings: Vec<Diagnostic>,
+) -> Vec<Diagnostic> {
     let accepted = &scenario.allowed.caveats;
     warnings.retain(|warning| {
         warning
             .caveat()
             .is_none_or(|caveat| !accepted.contains(&caveat.kind))
     });
-    let mut all: Vec<Caveat> = warnings.iter().filter_map(Diagnostic::caveat).collect();
+    scenario
+        .caveats
+        .extend(warnings.iter().filter_map(Diagnostic::caveat));
+    warnings
+}
+
+/// Gives a scenario the caveats of what its file does not know, or leaves out.
+pub(super) fn add_caveats(scenario: &mut Scenario, unknowns: &[Unknown]) {
+    let all = &mut scenario.caveats;
     let (timeout, others): (Vec<_>, Vec<_>) = unknowns
         .iter()
         .partition(|unknown| unknown.fact.tried == Tried::Never);
@@ -67,7 +74,6 @@ pub(super) fn add_caveats(
             ),
         }));
     }
-    scenario.caveats = all;
 }
 
 /// Which assumptions a result depends on.

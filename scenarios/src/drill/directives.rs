@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine};
-use redrill_sim::scenario::caveat::{Bearing, CaveatKind};
+use redrill_node::{Config, Directive, DirectiveError, EndpointType, Engine, Values};
+use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::servers::ConfigLine;
 use redrill_sim::scenario::{Cluster, passwords};
 
@@ -12,7 +12,7 @@ use super::schema::hint_for_misplaced_key;
 use super::source::{Span, Spanned};
 use super::suggest::did_you_mean;
 use super::tree::{Entry, Table, Value};
-use super::{Nodes, server_directives};
+use super::{Nodes, idle_directives, server_directives};
 
 /// Directives that the simulation sets for each node, and what to use instead.
 const SET_BY_SIMULATION: &[(&str, &str)] = &[
@@ -32,37 +32,6 @@ const SET_BY_SIMULATION: &[(&str, &str)] = &[
 
 /// Directives that have an effect only on a real host.
 const REAL_HOST_ONLY: &[&str] = &["logfile", "pidfile", "protected-mode", "tcp-keepalive"];
-
-/// The starts of the directives that change no outage and no loss in a real cluster either. We distrust all others.
-const CHANGE_NO_RESULT: &[&str] = &[
-    "acllog-",
-    "always-show-logo",
-    "availability-zone",
-    "cluster-announce-human-nodename",
-    "commandlog-",
-    "crash-",
-    "daemonize",
-    "databases",
-    "hash-max-",
-    "hide-user-data-from-log",
-    "hll-",
-    "ignore-warnings",
-    "latency-",
-    "list-",
-    "log",
-    "pidfile",
-    "proc-title-",
-    "protected-mode",
-    "replica-priority",
-    "set-max-",
-    "set-proc-title",
-    "slowlog-",
-    "stream-node-",
-    "supervised",
-    "syslog-",
-    "unixsocket",
-    "zset-max-",
-];
 
 const HOSTNAME: &str = "cluster-announce-hostname";
 
@@ -101,10 +70,18 @@ pub(crate) fn is_directive(name: &str) -> bool {
 }
 
 /// Whether `[config]` may have a directive, and it has an effect there.
-pub fn is_simulated(directive: &Directive) -> bool {
+pub(crate) fn is_simulated(directive: &Directive) -> bool {
     directive.acts
         && !REAL_HOST_ONLY.contains(&directive.name)
         && !(SET_BY_SIMULATION.iter()).any(|(name, _)| *name == directive.name)
+}
+
+/// Whether an import must copy a directive. With one that is not simulated, the drill gets its caveat, and a real server its
+/// value. A text could be a password or a path.
+pub fn belongs_in_drill(directive: &Directive) -> bool {
+    let is_text = matches!(directive.values, Values::Text(_) | Values::Special(..));
+    is_simulated(directive)
+        || !directive.acts && !is_text && idle_directives::can_change_result(directive.name)
 }
 
 /// Reads `[config]`, and `[config.NODE]` into the nodes of the cluster.
@@ -319,11 +296,7 @@ fn warn_without_effect(entry: &Entry, diagnostics: &mut Diagnostics) {
     };
     if let Some(why) = why {
         let what = format!("`{name}` has no effect in a drill");
-        let bearing = if CHANGE_NO_RESULT.iter().any(|start| name.starts_with(start)) {
-            Bearing::Describes
-        } else {
-            Bearing::Weakens(CaveatKind::IgnoredSettings)
-        };
+        let bearing = idle_directives::bearing(name);
         diagnostics.add(Draft::warning(bearing, what, entry.key.span, why));
     }
 }

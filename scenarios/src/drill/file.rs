@@ -79,12 +79,26 @@ impl DrillFile {
     }
 
     #[cfg(feature = "experiments")]
-    pub(crate) fn is_of_library(&self) -> bool {
+    pub fn is_of_library(&self) -> bool {
         super::library::is_of_library(&self.shown, &self.text)
     }
 
     pub fn parse(&self, overrides: &[String]) -> Result<ParsedDrill, InvalidDrill> {
         self.parse_for(Nodes::BuiltIn, 0, overrides)
+    }
+
+    /// Its name and its keys. They are not checked, because what is valid depends on the options of the command.
+    ///
+    /// # Errors
+    /// [`InvalidDrill`] if it is not TOML.
+    pub fn unchecked_keys(&self) -> Result<toml::Table, InvalidDrill> {
+        if self.text.parse::<toml::Table>().is_err() {
+            self.parse(&[])?;
+        }
+        let mut keys = super::resolved(&self.shown, &self.text, &[]);
+        keys.entry("name")
+            .or_insert(self.default_name.as_str().into());
+        Ok(keys)
     }
 
     /// The drill gets at least one program for each of the user's `commands`.

@@ -11,6 +11,7 @@ pub mod expectations;
 pub(crate) mod feasibility;
 mod file;
 pub(crate) mod grid;
+pub(crate) mod idle_directives;
 pub mod library;
 mod log_lines;
 pub mod node_patterns;
@@ -53,7 +54,8 @@ pub use assembly::is_of_cluster;
 pub use assembly::on_cluster;
 pub(crate) use diagnostic::Diagnostics;
 pub use diagnostic::{Diagnostic, InvalidDrill, TextStyle};
-pub use directives::is_simulated;
+pub use directives::belongs_in_drill;
+pub(crate) use directives::is_simulated;
 pub use file::DrillFile;
 use read::{Context, FromNode};
 pub(crate) use resolved::written_steps;
@@ -245,7 +247,11 @@ fn parse_for(
     let (errors, mut warnings) = diagnostics.resolve(&sources);
     if errors.is_empty() {
         warnings.extend(feasibility::master_without_password(&checked.scenario));
-        assumed::add_caveats(&mut checked.scenario, &mut warnings, &unknowns);
+        if given.nodes == Nodes::BuiltIn {
+            warnings.extend(idle_directives::of_steps(&checked.scenario));
+        }
+        let warnings = assumed::with_caveats(&mut checked.scenario, warnings);
+        assumed::add_caveats(&mut checked.scenario, &unknowns);
         return Ok(ParsedDrill {
             scenario: checked.scenario,
             warnings,

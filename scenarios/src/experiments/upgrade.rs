@@ -4,6 +4,7 @@ use crate::run::runner::Runner;
 use std::collections::BTreeSet;
 
 use redrill_node::{Bug, Engine, Fact, Quirk};
+use redrill_reports::expectations::{ExpectationOutcome, evaluate};
 use redrill_reports::measures::Measures;
 use redrill_reports::summary::DrillOutcome;
 use redrill_sim::checkers::{LossLedger, check};
@@ -51,7 +52,7 @@ pub struct Rollout {
     pub order: Order,
     /// Acknowledged writes that were lost, in the worst run.
     pub lost_acked_writes: u64,
-    /// Whether a run has lost more than a normal failover does.
+    /// Whether a run has lost more than a normal failover does, or than a limit of the user allows.
     pub loses_too_much: bool,
     /// Whether more may be lost, because some writes could not be checked.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -144,12 +145,17 @@ pub fn roll_out(
     let refused = refused.max_by_key(|[files, snapshots]| files.len() + snapshots.len());
     let [not_started, not_synced] = refused.cloned().unwrap_or_default();
     let measures = || runs.iter().map(|run| &run.measures);
+    let limits = evaluate(&scenario.limits(), &measures().collect::<Vec<_>>());
+    let misses_limit = limits
+        .iter()
+        .any(|limit| limit.outcome == ExpectationOutcome::Missed);
     Ok(Rollout {
         from: from.name(),
         to: to.name(),
         order,
         lost_acked_writes: worst.map_or(0, |run| run.measures.lost_acked_writes),
-        loses_too_much: measures().any(|run| run.unexpected_loss(&Expected::default()).is_some()),
+        loses_too_much: misses_limit
+            || measures().any(|run| run.unexpected_loss(&Expected::default()).is_some()),
         lost_is_lower_bound: measures()
             .any(|run| run.lower_bounds.contains_key(&Measure::LostAckedWrites)),
         why_lost: worst.and_then(|run| run.why_lost.clone()),
@@ -231,7 +237,10 @@ fn scenario(drill: &Scenario, from: Engine, to: Engine, order: Order) -> Scenari
         }
     }
     scenario.weather = Weather::default();
-    scenario.expectations.clear();
+    // The others are about the faults of the drill.
+    scenario.expectations.retain(|limit| {
+        limit.is_of_user() && limit.is_upper() && limit.measure.is_of_lost_writes()
+    });
     let data_us = scenario.config.data_speed.copy_time_us(scenario.cold_bytes);
     let timeout_us = scenario.config.node_timeout_us();
     let mut plan = Plan {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use redrill_node::Engine;
 use redrill_reports::summary::command_line;
-use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::scenario::servers::{Module, Server, Servers};
 use redrill_sim::{WorldKind, find_module, find_server, ignored_settings};
 
 use super::client_command::ClientCommand;
-use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill};
+use crate::drill::assumed::with_caveats;
+use crate::drill::{Diagnostic, DrillFile, InvalidDrill, Nodes, ParsedDrill, idle_directives};
 
 /// The real servers that run a drill or a sweep. Without any, the built-in nodes run.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -146,13 +146,17 @@ impl RealServers {
             .map_err(|why| refused(&why))?;
         parsed.scenario.servers = Some(Arc::new(servers));
         let ignored = ignored_settings(&parsed.scenario).into_iter();
-        parsed.warnings.extend(ignored.map(|(name, why)| {
+        let warnings = ignored.map(|(name, why)| {
             Diagnostic::warning_without_position(
-                Bearing::Describes,
+                idle_directives::bearing(name),
                 format!("`{name}` is not passed to the server"),
                 why,
             )
-        }));
+        });
+        let warnings = warnings.collect();
+        parsed
+            .warnings
+            .extend(with_caveats(&mut parsed.scenario, warnings));
         Ok(parsed)
     }
 }

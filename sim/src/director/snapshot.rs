@@ -23,7 +23,10 @@ impl Director<'_> {
         for &node in &self.gone {
             self.record(now_us, Event::Gone { node });
         }
-        for node in (0..self.hosts.nodes).filter(|_| self.scenario.cold_bytes > 0) {
+        if self.scenario.cold_bytes == 0 {
+            return;
+        }
+        for node in 0..self.hosts.nodes {
             let lacks_data = |status: &dyn NodeStatus| {
                 !status.myself().slots.is_empty() && status.info().has_cold_data == Some(false)
             };

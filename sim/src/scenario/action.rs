@@ -62,6 +62,21 @@ impl StepAction {
         is_operator || self.is_waiting() || self.is_about_pods()
     }
 
+    /// The directives that it sets with `CONFIG SET` or in `redis.conf`, in lower case and with their values.
+    #[must_use]
+    pub fn settings(&self) -> Vec<(String, String)> {
+        if let Self::EditConfig {
+            directive, value, ..
+        } = self
+        {
+            return vec![(directive.clone(), value.clone())];
+        }
+        self.commands()
+            .into_iter()
+            .flat_map(super::commands::settings)
+            .collect()
+    }
+
     /// The lines of a `run` or a `session`.
     pub(crate) fn commands(&self) -> Vec<&str> {
         if let Self::Run { command, .. } = self {

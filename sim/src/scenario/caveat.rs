@@ -1,4 +1,4 @@
-//! What keeps a run from proving its limits, although it has missed none.
+//! Caveats: reasons why a run that has missed no limit still does not prove its limits.
 //!
 //! A gate reads one bit, so a warning beside a PASS reaches nobody. Each warning about a drill and each note about a run
 //! therefore has a [`Bearing`]. If it weakens the result, the run does not pass unless the drill accepts its kind.
@@ -34,6 +34,7 @@ pub enum CaveatKind {
     SkippedSteps,
     SystemCalls,
     UnknownServer,
+    UnknownZones,
     IgnoredSettings,
     PodFeatures,
     UncheckedWrites,
@@ -43,7 +44,7 @@ pub enum CaveatKind {
 }
 
 impl CaveatKind {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::CommandCost,
         Self::DataAboveMaxmemory,
         Self::LostClients,
@@ -52,6 +53,7 @@ impl CaveatKind {
         Self::SkippedSteps,
         Self::SystemCalls,
         Self::UnknownServer,
+        Self::UnknownZones,
         Self::IgnoredSettings,
         Self::PodFeatures,
         Self::UncheckedWrites,
@@ -72,6 +74,7 @@ impl CaveatKind {
             Self::SkippedSteps => "skipped-steps",
             Self::SystemCalls => "system-calls",
             Self::UnknownServer => "unknown-server",
+            Self::UnknownZones => "unknown-zones",
             Self::IgnoredSettings => "ignored-settings",
             Self::PodFeatures => "pod-features",
             Self::UncheckedWrites => "unchecked-writes",
@@ -92,7 +95,8 @@ impl CaveatKind {
             | Self::ShortFaults
             | Self::SkippedSteps
             | Self::SystemCalls
-            | Self::UnknownServer => false,
+            | Self::UnknownServer
+            | Self::UnknownZones => false,
             Self::IgnoredSettings
             | Self::PodFeatures
             | Self::UncheckedWrites

@@ -124,6 +124,20 @@ pub(crate) fn sleep_us(line: &str) -> Option<u64> {
     (sleep_us > 0).then_some(sleep_us)
 }
 
+/// The names and values of a `CONFIG SET`, in lower case. Other commands have none.
+#[must_use]
+pub fn settings(line: &str) -> Vec<(String, String)> {
+    if !is_one_of("CONFIG SET", line) {
+        return Vec::new();
+    }
+    let words = split_args(line.as_bytes()).unwrap_or_default();
+    let text = |word: &[u8]| String::from_utf8_lossy(word).to_lowercase();
+    let pairs = words.as_chunks().0.iter().skip(1);
+    pairs
+        .map(|[name, value]| (text(name), text(value)))
+        .collect()
+}
+
 /// Whether a server replies only after it has saved or loaded all its data.
 pub(crate) fn waits_for_data(line: &str) -> bool {
     is_one_of("SAVE, DEBUG LOADAOF", line)
@@ -144,6 +158,13 @@ pub(crate) fn omitted_for_data(line: &str) -> Option<String> {
         }
         ["FLUSHALL" | "FLUSHDB", "ASYNC"] => return None,
         ["FLUSHALL" | "FLUSHDB" | "KEYS", ..] => words[0].to_owned(),
+        ["EVAL" | "EVAL_RO", ..] | ["SCRIPT" | "FUNCTION", "LOAD", ..] => {
+            // Without quotes, `KEYS` is the list of a script's keys.
+            let mut quoted = line.split(['"', '\'', '\\']);
+            quoted
+                .find(|text| matches!(*text, "KEYS" | "FLUSHALL" | "FLUSHDB"))?
+                .to_owned()
+        }
         ["DEBUG", "RELOAD" | "DIGEST", ..] | ["CLUSTER", "RESET", ..] => words[..2].join(" "),
         _ => return None,
     };

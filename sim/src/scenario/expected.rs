@@ -1,4 +1,4 @@
-//! What a drill expects of its runs, and whom each limit is about.
+//! What a drill expects of its runs: its limits, the clients that they apply to, and what it allows.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -155,6 +155,13 @@ impl Expectation {
         self.measure.is_of_client() && self.subject.clients.is_none()
     }
 
+    /// The limit that follows from this one for a run with programs, in which the other clients could hide them.
+    pub(crate) fn for_each_program(&self) -> Option<Self> {
+        let can_hide =
+            self.could_name_client() && self.is_upper() && self.measure.can_hide_a_client();
+        (self.is_of_user() && can_hide).then(|| self.about(Clients::EachProgram))
+    }
+
     fn about(&self, clients: Clients) -> Self {
         let mut limit = self.clone();
         limit.text += &clients.suffix();
@@ -173,17 +180,16 @@ impl Scenario {
         let has_own = clients.iter().any(|client| !client.is_program);
         // `serve` judges one client as the whole run, and does not know when that has work.
         let is_served_alone = matches!(&clients[..], [client] if !client.must_work);
+        if !has_programs || is_served_alone {
+            return self.expectations.clone();
+        }
         let mut limits = Vec::new();
         for limit in &self.expectations {
-            let is_open = has_programs && !is_served_alone && limit.could_name_client();
-            match limit.author {
-                Author::Library if is_open && has_own => limits.push(limit.about(Clients::OfDrill)),
-                Author::User
-                    if is_open && limit.is_upper() && limit.measure.can_hide_a_client() =>
-                {
-                    limits.extend([limit.clone(), limit.about(Clients::EachProgram)]);
-                }
-                Author::Library | Author::User => limits.push(limit.clone()),
+            if !limit.is_of_user() && has_own && limit.could_name_client() {
+                limits.push(limit.about(Clients::OfDrill));
+            } else {
+                limits.push(limit.clone());
+                limits.extend(limit.for_each_program());
             }
         }
         limits
@@ -286,6 +292,18 @@ impl fmt::Display for Statistic {
 }
 
 impl Comparison {
+    #[must_use]
+    pub fn holds(self, measured: f64, bound: f64) -> bool {
+        match self {
+            Self::Less => measured < bound,
+            Self::LessOrEqual => measured <= bound,
+            // Both are counts, or were written by hand, so they are exactly equal or not at all.
+            Self::Equal => measured.total_cmp(&bound).is_eq(),
+            Self::GreaterOrEqual => measured >= bound,
+            Self::Greater => measured > bound,
+        }
+    }
+
     #[must_use]
     pub const fn symbol(self) -> &'static str {
         match self {

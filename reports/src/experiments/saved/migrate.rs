@@ -17,7 +17,7 @@ use serde_json::{Error, Map, Value};
 
 use crate::experiments::search::SearchData;
 use crate::experiments::{sweep, tuning};
-use crate::results::measures::{OutageReason, ShardOutage};
+use crate::results::measures::{OutageReason, ShardLoss, ShardOutage};
 use crate::results::summary::{self, without_client_commands};
 use crate::text::rough_time;
 
@@ -78,14 +78,32 @@ pub(super) fn run(run: &mut Value) -> Result<(), Error> {
         let why = "redrill 0.6 and older missed a lost write if its key was written again";
         add_lower_bound(run, "lost-acked-writes", why);
     }
-    let has_lost = run.get("lost_acked_writes").and_then(Value::as_u64) > Some(0);
-    if has_lost && !run.contains_key("shard_losses") {
-        add_lower_bound(run, "loss", "an older redrill did not measure it");
+    if !run.contains_key("shard_losses") {
+        add_shard_losses(run)?;
     }
     if let Some(Value::Array(more)) = run.remove("more_not_checked")
         && let Value::Array(all) = run.entry("not_checked").or_insert(Value::Array(Vec::new()))
     {
         all.extend(more);
+    }
+    Ok(())
+}
+
+/// Older runs name only the shards that lost their data from before the run.
+fn add_shard_losses(run: &mut Map<String, Value>) -> Result<(), Error> {
+    let names = run
+        .get("lost_shards")
+        .map(Vec::<String>::deserialize)
+        .transpose()?;
+    let losses: Vec<ShardLoss> = names
+        .into_iter()
+        .flatten()
+        .map(ShardLoss::of_old_data)
+        .collect();
+    if !losses.is_empty() {
+        run.insert("shard_losses".into(), serde_json::to_value(losses)?);
+    } else if run.get("lost_acked_writes").and_then(Value::as_u64) > Some(0) {
+        add_lower_bound(run, "loss", "an older redrill did not measure it");
     }
     Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Configuration, Judgement, SweepData, distinct};
+use super::{Configuration, Judgement, Sweep, SweepData, distinct};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
 use crate::results::summary::{DrillOutcome, Issue, evaluate_runs};
 
@@ -36,15 +36,24 @@ impl SweepData {
             .iter()
             .any(|configuration| !configuration.limits.is_empty())
     }
+}
+
+impl Sweep {
+    /// The configurations that have missed neither a limit nor an objective.
+    fn remaining(&self) -> impl Iterator<Item = &Configuration> {
+        let all = self.data.configurations.iter().enumerate();
+        let remaining = all.filter(|(index, configuration)| {
+            !configuration.is_ruled_out()
+                && self.advice.judgement(*index) != Some(Judgement::Missed)
+        });
+        remaining.map(|(_, configuration)| configuration)
+    }
 
     /// Missed limits rule a configuration out. Here we ask whether one of the others proves them.
     pub(super) fn outcome_of_limits(&self) -> DrillOutcome {
-        let mut usable = self
-            .configurations
-            .iter()
-            .filter(|configuration| !configuration.is_ruled_out());
-        let is_proved = !self.has_limits()
-            || usable.any(|configuration| configuration.judged_by_limits() == Judgement::Met);
+        let is_met =
+            |configuration: &Configuration| configuration.judged_by_limits() == Judgement::Met;
+        let is_proved = !self.data.has_limits() || self.remaining().any(is_met);
         if is_proved && self.caveats().is_empty() {
             DrillOutcome::Pass
         } else {
@@ -54,19 +63,24 @@ impl SweepData {
 
     /// Why the runs do not prove the limits and objectives.
     pub(super) fn caveats(&self) -> Vec<String> {
-        if !self.has_goals() && !self.has_limits() {
+        if !self.data.has_goals() && !self.data.has_limits() {
             return Vec::new();
         }
         let runs = self
-            .configurations
-            .iter()
+            .remaining()
             .flat_map(|configuration| &configuration.runs);
-        let caveats = distinct(runs.clone().flat_map(|run| &run.caveats));
+        let caveats = distinct(runs.flat_map(|run| &run.caveats));
         let mut all: Vec<String> = caveats
             .into_iter()
             .map(|caveat| Issue::Caveat(caveat).words())
             .collect();
-        let simulations: BTreeSet<u32> = runs.filter_map(|run| run.simulation).collect();
+        let simulations: BTreeSet<u32> = self
+            .data
+            .configurations
+            .iter()
+            .flat_map(|configuration| &configuration.runs)
+            .filter_map(|run| run.simulation)
+            .collect();
         all.extend(
             (simulations.len() > 1)
                 .then(|| "Two versions of the simulation have made these runs.".to_owned()),

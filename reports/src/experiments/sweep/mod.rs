@@ -387,7 +387,7 @@ impl Sweep {
             Judgement::Missed => DrillOutcome::ExpectationMissed,
         });
         let unusable = self.data.rules_out_all();
-        runs.chain([best, self.data.outcome_of_limits()])
+        runs.chain([best, self.outcome_of_limits()])
             .chain(unusable.then_some(DrillOutcome::ExpectationMissed))
             .max()
             .unwrap_or(DrillOutcome::Pass)

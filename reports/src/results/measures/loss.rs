@@ -33,6 +33,16 @@ pub enum Extent {
 }
 
 impl ShardLoss {
+    pub(crate) const fn of_old_data(shard: String) -> Self {
+        Self {
+            shard,
+            extent: Extent::OldData,
+            span_ms: 0.0,
+            writes: 0,
+            clients: BTreeSet::new(),
+        }
+    }
+
     /// The value of the measure.
     #[must_use]
     pub fn ms(&self) -> f64 {
@@ -40,6 +50,10 @@ impl ShardLoss {
             Extent::SomeWrites => self.span_ms,
             Extent::AllKeys | Extent::OldData => ALL_DATA_MS,
         }
+    }
+
+    pub(crate) fn worst<'l>(losses: impl Iterator<Item = &'l Self>) -> Option<&'l Self> {
+        losses.max_by(|one, other| one.ms().total_cmp(&other.ms()))
     }
 
     /// Whether these limits decide about it, in place of the default.
@@ -67,13 +81,7 @@ pub(super) fn with_old_data(mut losses: Vec<ShardLoss>, shards: Vec<String>) -> 
         let own = losses.iter_mut().filter(|loss| loss.shard == shard);
         match own.max_by_key(|loss| (loss.extent, loss.writes)) {
             Some(largest) => largest.extent = Extent::OldData,
-            None => losses.push(ShardLoss {
-                shard,
-                extent: Extent::OldData,
-                span_ms: 0.0,
-                writes: 0,
-                clients: BTreeSet::new(),
-            }),
+            None => losses.push(ShardLoss::of_old_data(shard)),
         }
     }
     losses.sort_by(|one, other| other.ms().total_cmp(&one.ms()));
@@ -91,20 +99,16 @@ pub(super) fn lost_shards(losses: &[ShardLoss]) -> Vec<String> {
 
 impl Measures {
     pub(super) fn loss_ms(&self) -> f64 {
-        if self.lost_shards.is_empty() {
-            self.shard_losses.first().map_or(0.0, ShardLoss::ms)
-        } else {
-            ALL_DATA_MS
-        }
+        self.shard_losses.first().map_or(0.0, ShardLoss::ms)
     }
 
     /// The worst loss that exceeds the default, and for which the drill has no limit.
     #[must_use]
     pub fn unexpected_loss(&self, expected: &Expected) -> Option<&ShardLoss> {
-        let mut losses = self
-            .shard_losses
-            .iter()
-            .filter(|_| !expected.allowed.any_loss);
+        if expected.allowed.any_loss {
+            return None;
+        }
+        let mut losses = self.shard_losses.iter();
         losses.find(|loss| loss.ms() > DEFAULT_LOSS_MS && !loss.is_limited_by(&expected.limits))
     }
 }

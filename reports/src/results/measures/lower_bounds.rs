@@ -88,12 +88,15 @@ impl Measures {
     /// Why a measure could not be taken completely. Its true value may be higher, and a 0 means "unknown".
     pub fn why_incomplete(&self, measure: Measure) -> Option<&str> {
         let is_missing = measure == Measure::StaleReads && self.stale_reads.is_none();
-        let mut reason = self.lower_bounds.get(&measure).map(String::as_str);
-        if measure == Measure::Loss {
+        let own = self.lower_bounds.get(&measure).map(String::as_str);
+        let reason = if measure != Measure::Loss {
+            own
+        } else if self.lost_shards.is_empty() {
+            own.or(self.why_incomplete(Measure::LostAckedWrites))
+        } else {
             // No write can add to the loss of a whole shard.
-            let of_count = self.why_incomplete(Measure::LostAckedWrites);
-            reason = reason.or(of_count).filter(|_| self.lost_shards.is_empty());
-        }
+            None
+        };
         reason.or(is_missing.then_some("an older redrill did not measure it"))
     }
 

@@ -13,22 +13,15 @@ use crate::diagnostics::{Sentence, sentence};
 use crate::history::History;
 
 impl super::Measures {
-    /// Those of [`Self::lost_shards`] that had data from before the run.
+    /// About the shards that had data from before the run, and have lost it.
     #[must_use]
     pub fn lost_shards_text(&self) -> Option<Sentence> {
-        let has_old_data = |shard: &&String| {
-            let losses = self
-                .shard_losses
-                .iter()
-                .filter(|loss| loss.shard == **shard);
-            losses.map(|loss| loss.extent).max() != Some(Extent::AllKeys)
-        };
-        let shards: Vec<String> = self
-            .lost_shards
+        let old = self
+            .shard_losses
             .iter()
-            .filter(has_old_data)
-            .cloned()
-            .collect();
+            .filter(|loss| loss.extent == Extent::OldData);
+        let mut shards: Vec<String> = old.map(|loss| loss.shard.clone()).collect();
+        shards.sort();
         let noun = if shards.len() == 1 { "shard" } else { "shards" };
         (!shards.is_empty()).then(|| {
             sentence!(
@@ -66,11 +59,9 @@ fn empty_or_gone(history: &History<'_>) -> Vec<NodeNumber> {
     // A reshard moves slots without `[data]`, so only a master with slots of its own shard must have some.
     masters.retain(|&master| {
         let shard = history.slots.shard(master);
-        let mut own = trace.header.nodes[usize::from(shard)].slots.iter();
-        own.any(|range| {
-            let end_us = history.times.ended_us;
-            history.slots.shard_of_slot(range.first, end_us) == Some(shard)
-        })
+        let ranges = trace.header.nodes[usize::from(shard)].slots.iter();
+        let mut own = ranges.flat_map(|range| range.first..=range.last);
+        own.any(|slot| history.slots.shard_of_slot(slot, history.times.ended_us) == Some(shard))
     });
     masters.extend(gone.iter().filter(|node| {
         history

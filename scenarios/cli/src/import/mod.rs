@@ -13,6 +13,7 @@ use self::access::Access;
 use redrill::InvalidDrill;
 use redrill::internal::{DeploymentFile, decode_text, decode_text_lossy, read_file, read_stream};
 use redrill_node::ServerVersion;
+use redrill_operate::import::UnusableConfig;
 use redrill_operate::import::{Login, RealCluster, ZoneRule};
 use redrill_operate::incident::Logs;
 use redrill_operate::{Diagnosis, Examined, join};
@@ -160,6 +161,8 @@ pub(crate) fn import(arguments: &ImportArguments) -> Result<Exit, Exit> {
 pub(crate) struct Import {
     pub(crate) examined: Examined,
     pub(crate) has_asked_nodes: bool,
+    /// The diagnosis only warns of such settings, but no drill may pass with them.
+    pub(crate) config: Result<(), UnusableConfig>,
     /// What was understood and assumed of its pods.
     pub(crate) pods: Option<Section>,
 }
@@ -252,6 +255,7 @@ fn imported(
     Ok(Import {
         examined: progress::try_repairs(diagnosed, name, headline),
         has_asked_nodes: target.is_some(),
+        config: cluster.check_config(),
         pods: summary.map(|lines| Section::untitled([Block::Code(lines)])),
     })
 }

@@ -17,7 +17,7 @@ const SCENARIOS: &str = "drill run real_time steer layout advice::change advice:
     builder experiments hunt";
 
 const OPERATE: &str = "import::read import::facts import::write diagnosis \
-    advice::rules advice::script advice::repair advice::rehearsal advice::runbook \
+    advice::rules advice::script advice::repair advice::config_of_drill advice::rehearsal advice::runbook \
     incident::read incident::timeline incident::wording incident::rules incident::answer incident::drill";
 
 /// A diagnosis and the rules of advice simulate nothing, and only a drill that is to run is parsed.

@@ -2,6 +2,7 @@
 //!
 //! `redrill::advice` has the changes as data, and the runs that try them.
 
+pub(crate) mod config_of_drill;
 pub mod rehearsal;
 pub(crate) mod repair;
 pub(crate) mod rules;

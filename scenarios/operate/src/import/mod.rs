@@ -11,6 +11,7 @@ pub(crate) mod write;
 pub use facts::live::RunningNodes;
 pub use facts::real_cluster::RealCluster;
 pub use facts::settings::logins::Login;
+pub use facts::settings::unusable::UnusableConfig;
 pub use read::answers::NodeAnswers;
 pub use read::error::ImportError;
 pub use read::kubernetes::Kubernetes;

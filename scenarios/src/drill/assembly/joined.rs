@@ -17,7 +17,8 @@ pub(super) fn add(drill: &mut Table, cluster: Table, diagnostics: &mut Diagnosti
 /// `path` is empty, or ends with a dot.
 fn join(drill: &mut Table, mut cluster: Table, path: &str, diagnostics: &mut Diagnostics) {
     for own in &mut drill.entries {
-        let Some(other) = cluster.remove(&own.key.value) else {
+        let key = same_key(&cluster, &own.key.value, path.starts_with("config."));
+        let Some(other) = key.and_then(|key| cluster.remove(&key)) else {
             continue;
         };
         let name = format!("{path}{}", own.key.value);
@@ -28,8 +29,15 @@ fn join(drill: &mut Table, mut cluster: Table, path: &str, diagnostics: &mut Dia
             (_, other) => report_difference(own, &other, &name, diagnostics),
         }
     }
-    // Of two names for one directive, the later one counts.
     drill.entries.splice(..0, cluster.entries);
+}
+
+/// How a table spells this key. Some directives have two names.
+fn same_key(table: &Table, key: &str, is_setting: bool) -> Option<String> {
+    let name = |key: &str| Config::directive(key).map(|directive| directive.name);
+    let is_alias = |other: &str| is_setting && name(key).is_some() && name(key) == name(other);
+    let mut keys = table.entries.iter().map(|entry| &entry.key.value);
+    keys.find(|other| *other == key || is_alias(other)).cloned()
 }
 
 /// A node with a value of its own would not get the one that the drill sets for all.
@@ -42,7 +50,8 @@ fn report_hidden_settings(own: &Table, of_cluster: &Table, diagnostics: &mut Dia
             .iter()
             .flat_map(|table| &table.entries)
         {
-            if let Some(common) = own.get(&other.key.value) {
+            let key = same_key(own, &other.key.value, true);
+            if let Some(common) = key.and_then(|key| own.get(&key)) {
                 let name = format!("config.{}.{}", node.key.value, other.key.value);
                 report_difference(common, &other.value.value, &name, diagnostics);
             }

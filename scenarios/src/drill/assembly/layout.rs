@@ -83,7 +83,7 @@ impl<'a> Renaming<'a> {
         if let Some(span) = without_zones {
             let label = "stands for the nodes with the same roles as in the drill";
             let draft = Draft::warning(
-                Bearing::Weakens(CaveatKind::UnknownValues),
+                Bearing::Weakens(CaveatKind::UnknownZones),
                 "the cluster has no zones",
                 span,
                 label,

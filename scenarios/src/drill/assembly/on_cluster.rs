@@ -93,7 +93,7 @@ fn replace(
         Renaming::new(&own, &other).apply(drill, has_layout, diagnostics);
     }
     if sources.is_of_library() {
-        times::follow(drill, &cluster);
+        times::follow(drill, &cluster, diagnostics);
         times::drop_limits_of_own_cluster(drill, diagnostics);
     }
     warn_of_lost_settings(drill, &cluster, sources.is_of_library(), diagnostics);

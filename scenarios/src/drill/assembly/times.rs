@@ -18,7 +18,7 @@ const DETECTION: f64 = 1.5;
 
 /// With a longer node-timeout everything takes longer in proportion, so that a fault that outlasted it still does. With
 /// a shorter one only the limits change. A drill that names no node-timeout is meant for any.
-pub(super) fn follow(drill: &mut Table, cluster: &Table) {
+pub(super) fn follow(drill: &mut Table, cluster: &Table, diagnostics: &mut Diagnostics) {
     let default_us = Config::default().cluster_node_timeout_ms as f64 * 1000.0;
     let new_us = node_timeout_us(cluster).unwrap_or(default_us);
     let Some(old_us) = node_timeout_us(drill).filter(|it| *it != new_us) else {
@@ -30,6 +30,7 @@ pub(super) fn follow(drill: &mut Table, cluster: &Table) {
             node.value = Value::Text(time_text(us * factor));
         }
     };
+    let mut scaled: Vec<String> = Vec::new();
     for entry in &mut drill.entries {
         match (entry.key.value.as_str(), &mut entry.value.value) {
             ("duration" | "converge-within", _) => stretch(&mut entry.value),
@@ -42,11 +43,20 @@ pub(super) fn follow(drill: &mut Table, cluster: &Table) {
                 if measure_of(measure).is_some_and(|it| it.unit() == Unit::Time)
                     && let Some(new) = followed_limit(text, old_us, new_us)
                 {
+                    scaled.extend((!new.contains('>')).then(|| format!("{measure} {new}")));
                     *text = new;
                 }
             }),
             _ => {}
         }
+    }
+    if let Some(entry) = drill.get("expect")
+        && !scaled.is_empty()
+    {
+        let message = "the limits of a drill of the library follow the cluster's node-timeout";
+        let label = format!("here: {}", scaled.join(", "));
+        let draft = Draft::warning(Bearing::Describes, message, entry.key.span, label);
+        diagnostics.add(draft.help("a gate needs its own limits: add --expect"));
     }
 }
 

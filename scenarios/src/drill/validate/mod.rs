@@ -297,10 +297,19 @@ fn allowed(drill: &schema::Drill, checker: &mut Checker<'_, '_>) -> Allowed {
 }
 
 fn warn_of_maxmemory(drill: &schema::Drill, scenario: &Scenario, checker: &mut Checker<'_, '_>) {
-    let mut limits = scenario
+    let at_start = scenario
         .cluster
         .masters()
         .map(|node| scenario.config_of(node).maxmemory_bytes);
+    let of_steps = scenario
+        .actions()
+        .flat_map(|action| action.settings())
+        .filter_map(|(name, value)| {
+            let mut config = Config::default();
+            config.set(&name, &value).ok()?;
+            Some(config.maxmemory_bytes)
+        });
+    let mut limits = at_start.chain(of_steps);
     if let Some(data) = &drill.data
         && limits.any(|bytes| (1..=scenario.cold_bytes).contains(&bytes))
     {

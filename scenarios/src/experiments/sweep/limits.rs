@@ -8,14 +8,8 @@ use redrill_sim::scenario::{Expectation, Scenario};
 use super::plan::Sweep;
 use super::search::verdict::for_one_run;
 
-/// A drill without steps runs once more for its limits. Saved runs that lack this are those of another sweep.
-pub(super) fn mark_of_whole_runs(scenario: &Scenario) -> &'static str {
-    let has_limits = scenario.expectations.iter().any(Expectation::is_of_user);
-    if has_limits && scenario.steps.is_empty() && !scenario.weather.is_calm() {
-        "\nwith limits"
-    } else {
-        ""
-    }
+pub(super) fn has_own_limits(scenario: &Scenario) -> bool {
+    scenario.expectations.iter().any(Expectation::is_of_user)
 }
 
 impl Sweep {
@@ -31,7 +25,10 @@ impl Sweep {
 
     /// An objective is a limit of the user too, but saved runs serve any objectives, so they do not know of it.
     pub(super) fn add_caveats_of_objectives(&self, scenario: &Scenario, run: &mut RunSummary) {
-        for caveat in scenario.caveats.iter().filter(|_| !self.goals.is_empty()) {
+        if self.goals.is_empty() {
+            return;
+        }
+        for caveat in &scenario.caveats {
             if !scenario.allowed.caveats.contains(&caveat.kind) && !run.caveats.contains(caveat) {
                 run.caveats.push(caveat.clone());
             }

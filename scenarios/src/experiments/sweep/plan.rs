@@ -180,7 +180,11 @@ impl Sweep {
             axes.iter().any(|axis| unknown.has_key(&axis.path))
         });
         let unknown_paths = paths.filter(|path| is_unknown(&base, path)).collect();
-        let base_text = base.identity(&file) + limits::mark_of_whole_runs(&base.scenario);
+        let mut base_text = base.identity(&file);
+        if limits::has_own_limits(&base.scenario) {
+            // Runs that were saved without a look at the limits lack their caveats, so they are those of another sweep.
+            base_text += "\nwith limits";
+        }
         let replaced = arguments.goals.iter().map(|goal| goal.measure).collect();
         let goals = match arguments.goals.is_empty() {
             true => base.sweep.goals,

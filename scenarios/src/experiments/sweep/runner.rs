@@ -1,6 +1,5 @@
 //! Runs the configurations of a sweep in parallel.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,13 +8,15 @@ use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
     Sweep as SweepResult, SweepData, table,
 };
+use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::caveat::Bearing;
-use redrill_sim::scenario::{Expectation, Scenario};
 use redrill_sim::trace::SIMULATION;
 use redrill_sim::{RunError, run};
 
 use super::journal::{Finished, JournalError};
+use super::limits::has_own_limits;
 use super::plan::{PlannedConfiguration, Sweep};
+use super::weather_runs::has_only_weather;
 use crate::drill::ENDLESS_RECORDING_US;
 use crate::drill::describe::assumed_weather;
 use crate::run::judge::judge;
@@ -206,9 +207,7 @@ impl Sweep {
         let scenario = planned.risks.with_a_failure(&written, seed);
         let all = judged(&scenario).and_then(|mut summary| {
             // The limits are about the drill as it is written.
-            if matches!(scenario, Cow::Owned(_))
-                && written.expectations.iter().any(Expectation::is_of_user)
-            {
+            if has_only_weather(&written) && has_own_limits(&written) {
                 summary.take_limits_from(judged(&written)?, &written.limits());
             }
             // They would be most of the journal.

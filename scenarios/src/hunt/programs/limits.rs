@@ -7,7 +7,7 @@ use redrill_reports::expectations::{ExpectationOutcome, evaluate};
 use redrill_reports::measures::programs::{Problem, ProgramResult, RepeatedWrites};
 use redrill_reports::summary::RunSummary;
 use redrill_sim::scenario::subject::Clients;
-use redrill_sim::scenario::{Comparison, Expectation, Measure, Scenario, Statistic};
+use redrill_sim::scenario::{Expectation, Measure, Scenario, Statistic};
 use toml::{Table, Value};
 
 use super::programs_of;
@@ -89,15 +89,14 @@ pub(super) fn missed(
     let measures = run.measures.as_ref()?;
     let late = scenario.limits().into_iter().find_map(|limit| {
         let gap_ms = measures.own_gap_ms(&limit, &program.name)?;
-        let is_missed =
-            gap_ms > limit.bound || gap_ms == limit.bound && limit.comparison == Comparison::Less;
+        let is_missed = !limit.comparison.holds(gap_ms, limit.bound);
         (applies(&limit, scenario) && is_missed)
             .then(|| Problem::late(&program.name, &limit, gap_ms))
     });
-    let repeated = program
-        .repetition_as_problem()
-        .filter(|_| !meets_limits_of_repeats(scenario, run, program));
-    repeated.or(late)
+    if meets_limits_of_repeats(scenario, run, program) {
+        return late;
+    }
+    program.repetition_as_problem().or(late)
 }
 
 /// A write that was possibly repeated leaves a limit undecided. That fails a test too. A limit for all programs is

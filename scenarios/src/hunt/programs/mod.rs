@@ -151,12 +151,14 @@ impl ProgramHunt {
     fn doubt_of(&self, run: &RunSummary) -> Option<String> {
         let has_none = programs_of(run).all(|program| program.repetition().is_none());
         let mut limits = self.drill.scenario().expectations.iter();
-        let limited = run
-            .measures
-            .as_ref()
-            .filter(|_| has_none && limits.any(|limit| limit.measure == Measure::RepeatedWrites));
-        let uncounted =
-            limited.and_then(|measures| measures.why_incomplete(Measure::RepeatedWrites));
+        let uncounted = match &run.measures {
+            Some(measures)
+                if has_none && limits.any(|limit| limit.measure == Measure::RepeatedWrites) =>
+            {
+                measures.why_incomplete(Measure::RepeatedWrites)
+            }
+            Some(_) | None => None,
+        };
         doubt_of_survival(run).or(uncounted.map(|why| format!("repeated-writes is unknown: {why}")))
     }
 

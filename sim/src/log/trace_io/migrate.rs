@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | 1 | has no versions of the data, and no number of its simulation |
 //! | 2 | does not list its evidence |
-//! | 8 | has some limits, their subjects and the numbers of its steps in its first records. It lists a step with `expect = "any"` twice |
+//! | 8 | has some limits, their subjects and the numbers of its steps in its first records. It lists a step with `expect = "any"` twice, and no limit once more for each program |
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
@@ -60,6 +60,11 @@ pub(super) fn read(
     }
     if let Some(expected) = &mut header.expected {
         join_steps_with_both_outcomes(expected);
+        if header.clients.iter().any(|client| client.must_work) {
+            let limits = expected.limits.iter();
+            let of_programs: Vec<_> = limits.filter_map(Expectation::for_each_program).collect();
+            expected.limits.extend(of_programs);
+        }
     }
     if header.schema_version <= LAST_WITHOUT_EVIDENCE {
         header.evidence = evidence(&header, &records);

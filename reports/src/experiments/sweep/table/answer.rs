@@ -59,8 +59,7 @@ pub fn answer(sweep: &Sweep) -> Lead {
     if let Some(limits) = page.limits() {
         lead.headline = format!("{limits} {}", lead.headline);
     }
-    lead.is_alarm |=
-        sweep.data.rules_out_all() || sweep.data.outcome_of_limits() != DrillOutcome::Pass;
+    lead.is_alarm |= sweep.data.rules_out_all() || sweep.outcome_of_limits() != DrillOutcome::Pass;
     if sweep.statistics.iter().any(|it| it.invalid > 0) {
         lead.headline = format!(
             "Some runs failed a check of elections, slot coverage or data; see the notes. {}",
@@ -79,7 +78,7 @@ pub(crate) fn section(sweep: &Sweep, lead: &Lead, has_basis: bool) -> Section {
         lines.push(format!("Writes stop {}.", page.outages(value)));
         lines.push(format!("Lost: {}.", page.losses(value)));
     }
-    lines.extend(sweep.data.caveats());
+    lines.extend(sweep.caveats());
     if !sweep.data.not_applied.is_empty() {
         lines.push(format!(
             "Not applied: {}.",

@@ -230,8 +230,7 @@ impl<'a> Assessment<'a> {
     }
 
     fn worst_loss(&self) -> Option<&'a ShardLoss> {
-        let worst = self.measures().filter_map(|run| run.shard_losses.first());
-        worst.max_by(|one, other| one.ms().total_cmp(&other.ms()))
+        ShardLoss::worst(self.measures().flat_map(|run| run.shard_losses.first()))
     }
 
     fn lost(&self, shown: Option<Shown<'a>>) -> Vec<Said> {

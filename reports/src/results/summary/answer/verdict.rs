@@ -67,8 +67,7 @@ impl Assessment<'_> {
             .runs
             .iter()
             .filter(|run| !run.is_down() && run.outcome() != DrillOutcome::InvariantBroken);
-        let losses = recovered.filter_map(|run| run.unexpected_loss.as_ref());
-        losses.max_by(|one, other| one.ms().total_cmp(&other.ms()))
+        ShardLoss::worst(recovered.filter_map(|run| run.unexpected_loss.as_ref()))
     }
 
     /// If that is the worst issue.

@@ -3,6 +3,7 @@
 //! `GATE_SEEDS=0..1000` chooses the drills, and `REDRILL` another build of the command.
 
 mod case;
+mod single;
 
 use std::fs;
 use std::path::PathBuf;
@@ -66,88 +67,6 @@ fn a_late_program_fails_a_run_a_sweep_and_a_hunt() {
         gate.wrong,
         GATES.command(3)
     );
-}
-
-#[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn a_sweep_does_not_answer_with_the_runs_of_an_earlier_program() {
-    needs!(Pytest);
-    let folder = tempfile::tempdir().unwrap();
-    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
-    write("drill.toml", "duration = '2s'");
-    write("main.py", "import program\nprogram.work(3600, 1)");
-    let sweep = [
-        "sweep",
-        "drill.toml",
-        AXIS,
-        "--seeds=1",
-        "--client=python3 -SB main.py",
-    ];
-    write("program.py", PROGRAM);
-    assert_eq!(redrill(folder.path(), &sweep).code, 0);
-    write("program.py", "raise SystemExit(1)");
-    assert_eq!(redrill(folder.path(), &sweep).code, MISSED);
-}
-
-/// A sweep measures a drill without steps by other runs, which are short and have a crash.
-#[test]
-fn a_sweep_judges_the_limits_of_a_drill_with_weather_as_its_run_does() {
-    let pauses = "[[weather.pause]]\non = 'm2'\ncause = 'vm-steal'\nrate = '2/min'\nlength = '4s'";
-    let crashes = "[[weather.crash]]\non = 'm1'\nrate = '2/year'";
-    for (weather, code) in [(pauses, MISSED), (crashes, 0)] {
-        let folder = tempfile::tempdir().unwrap();
-        let keys = "duration = '200s'\nconfig.cluster-node-timeout = 1000\nexpect.failovers = 'count == 0'";
-        let drill = format!("{keys}\nworkload.clients = {{ count = 1, rate = '2/s' }}\n{weather}");
-        fs::write(folder.path().join("drill.toml"), drill).unwrap();
-        for command in [&["run"][..], &["sweep", AXIS]] {
-            let done = redrill(
-                folder.path(),
-                &[command, &["drill.toml", "--seeds=2"]].concat(),
-            );
-            assert_eq!(done.code, code, "{command:?}: {}{}", done.out, done.err);
-        }
-    }
-}
-
-#[test]
-fn settings_with_which_no_cluster_runs_do_not_pass() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("drill.toml"), "duration = '2s'").unwrap();
-    for (lines, code) in [
-        ("cluster-node-timout 30000", 3),
-        ("requirepass one", 3),
-        ("requirepass one\nmasterauth other", 3),
-        ("requirepass one\nmasterauth one", 0),
-    ] {
-        fs::write(
-            folder.path().join("redis.conf"),
-            format!("cluster-enabled yes\n{lines}\n"),
-        )
-        .unwrap();
-        let done = redrill(folder.path(), &["run", "drill.toml", "--config=redis.conf"]);
-        assert_eq!(done.code, code, "{lines}: {}{}", done.out, done.err);
-    }
-}
-
-#[test]
-fn an_objective_is_not_met_on_assumed_values() {
-    let folder = tempfile::tempdir().unwrap();
-    let drill = "config = { cluster-node-timeout = 1000, appendonly = 'unknown' }\nduration = '8s'\nstep = [{ at = '1s', crash = 'm1' }]";
-    fs::write(folder.path().join("drill.toml"), drill).unwrap();
-    let sweep = [
-        "sweep",
-        "drill.toml",
-        AXIS,
-        "--seeds=2",
-        "--expect=write-gap max < 9s",
-    ];
-    for (accepted, code) in [
-        ("--set=accept=short-faults", 103),
-        ("--set=accept=unknown-values", 0),
-    ] {
-        let done = redrill(folder.path(), &[&sweep[..], &[accepted]].concat());
-        assert_eq!(done.code, code, "{}{}", done.out, done.err);
-    }
 }
 
 struct Gate {

@@ -4,7 +4,6 @@ pub(crate) mod as_it_is;
 mod chores;
 mod chosen;
 mod cold_start;
-pub(crate) mod config_of_drill;
 pub(crate) mod examined;
 mod frozen;
 mod guard;

@@ -16,6 +16,7 @@ use crate::import::facts::live::Occupant;
 use crate::import::facts::paste::LeftOut;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::gaps::{Cause, Gap, PLAIN_COMMAND};
+use crate::import::facts::settings::unusable::meant_by;
 use crate::import::read::error::ImportError;
 use crate::import::read::node_line;
 use crate::import::read::settings::is_default;
@@ -140,20 +141,6 @@ pub(crate) fn of_settings(chosen: &ChosenSettings<'_>) -> Vec<Diagnostic> {
     all.into_iter()
         .map(|sentences| unread().consequence(sentences))
         .collect()
-}
-
-/// Other unknown directives are probably those of a newer server, or of a module. [`Config::suggest`] would take many of
-/// these for typos, and knows only one engine.
-pub(crate) fn meant_by(name: &str) -> Option<&'static str> {
-    if Config::directive(name).is_some() {
-        return None;
-    }
-    let known = Config::directives().iter();
-    let known = known.flat_map(|directive| [Some(directive.name), directive.alias]);
-    let with_hyphens = name.replace('_', "-");
-    let edits = |known: &&str| strsim::damerau_levenshtein(&with_hyphens, known);
-    let nearest = known.flatten().min_by_key(edits);
-    nearest.filter(|known| edits(known) <= 1)
 }
 
 fn of_typo(name: &str) -> Option<String> {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use redrill_node::{Config, Directive, Engine, Values};
 
 use super::password_marks::{DEFAULT_USER, UNREAD, mark, mark_of_rules};
-use redrill::drill::is_simulated;
+use redrill::drill::belongs_in_drill;
 
 /// Directives that would have an effect in a drill, but must not get there.
 const NOT_COPIED: &[&str] = &[
@@ -44,10 +44,12 @@ pub const HOST_SETTINGS: [&str; 9] = [
     "tls-auth-clients",
 ];
 
+pub(crate) const CLUSTER_ENABLED: &str = "cluster-enabled";
+
 /// Valkey's name for the zone of a node.
 pub const AVAILABILITY_ZONE: &str = "availability-zone";
 
-/// The settings that an imported drill gets: all that redrill simulates, except passwords, addresses and paths. `redrill
+/// The settings that an imported drill gets: all that can change a result, except passwords, addresses and paths. `redrill
 /// import` asks a running node for these by name, because `CONFIG GET *` would return passwords.
 pub fn settings() -> impl Iterator<Item = &'static str> {
     let copied = Config::directives().iter().filter(|it| is_copied(it));
@@ -55,7 +57,7 @@ pub fn settings() -> impl Iterator<Item = &'static str> {
 }
 
 fn is_copied(directive: &Directive) -> bool {
-    is_simulated(directive) && !NOT_COPIED.contains(&directive.name)
+    belongs_in_drill(directive) && !NOT_COPIED.contains(&directive.name)
 }
 
 /// Those that an imported drill always has, because they decide most.
@@ -129,6 +131,7 @@ impl NodeSettings {
             "requirepass" => Some(("requirepass", mark(value))),
             "masterauth" | "primaryauth" => Some(("masterauth", mark(value))),
             "masteruser" | "primaryuser" => Some(("masteruser", mark(value))),
+            CLUSTER_ENABLED => Some((CLUSTER_ENABLED, value.to_ascii_lowercase())),
             "aclfile" if !value.is_empty() => Some((DEFAULT_USER, UNREAD.to_owned())),
             "user" => {
                 (value.strip_prefix("default ")).map(|rules| (DEFAULT_USER, mark_of_rules(rules)))

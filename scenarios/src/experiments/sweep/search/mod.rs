@@ -383,13 +383,12 @@ impl Search {
     ///
     /// # Errors
     /// As [`Self::run`]; also if the runs cannot be saved.
-    pub fn run_watched(&self, watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
+    pub fn run_watched(&self, mut watch: Watch<'_>) -> Result<Option<Breaks>, SweepError> {
         let run = |key: &Key| self.trial(key);
-        // We cannot know whether a program is still the same.
-        let watch = Watch {
-            folder: watch.folder.filter(|_| self.base.processes.is_empty()),
-            ..watch
-        };
+        if !self.base.processes.is_empty() {
+            // We cannot know whether a program is still the same.
+            watch.folder = None;
+        }
         let mut bench = Bench::open(self.digest(), &self.seeds, watch, &run)?;
         let lines = (0..self.lines.len()).map(|line| self.search(line, &mut bench));
         let lines = trials::unless_stopped(lines.collect())?;

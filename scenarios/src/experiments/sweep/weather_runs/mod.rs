@@ -73,6 +73,10 @@ struct Sample<'a> {
     seed: u64,
 }
 
+pub(super) fn has_only_weather(scenario: &Scenario) -> bool {
+    scenario.steps.is_empty() && !scenario.weather.is_calm()
+}
+
 impl Risks {
     pub(super) fn of(scenario: &Scenario) -> Self {
         let written = Source::all(scenario);
@@ -101,7 +105,7 @@ impl Risks {
         scenario: &'a Scenario,
         seed: u64,
     ) -> Cow<'a, Scenario> {
-        if !scenario.steps.is_empty() || scenario.weather.is_calm() {
+        if !has_only_weather(scenario) {
             return Cow::Borrowed(scenario);
         }
         let crashes = self.groups.iter().filter(|it| it.class == Class::Crash);

@@ -589,13 +589,12 @@ impl<'t> ClusterModel<'t> {
         let Some(node) = self.nodes.get_mut(usize::from(node)) else {
             return;
         };
+        let set = crate::scenario::commands::settings(command);
+        node.settings = node
+            .settings
+            .with(set.iter().map(|(name, value)| (&**name, &**value)));
         let command = command.to_ascii_lowercase().replace(['"', '\''], "");
         match command.split_whitespace().collect::<Vec<_>>()[..] {
-            ["config", "set", ref directives @ ..] => {
-                let (pairs, _) = directives.as_chunks();
-                let pairs = pairs.iter().map(|&[name, value]| (name, value));
-                node.settings = node.settings.with(pairs);
-            }
             ["config", "rewrite"] => node.saved_settings = node.settings,
             ["edit", "redis.conf:", name, value] => {
                 node.saved_settings = node.saved_settings.with([(name, value)]);

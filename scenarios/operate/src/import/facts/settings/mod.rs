@@ -16,6 +16,7 @@ pub(crate) mod saved;
 mod senders;
 #[cfg(test)]
 mod tests;
+pub(crate) mod unusable;
 
 use redrill_node::{Config, Engine, NodeId};
 use redrill_sim::scenario::passwords;

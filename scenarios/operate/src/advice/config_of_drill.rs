@@ -1,11 +1,12 @@
 //! `--config` for a drill: the settings of a `redis.conf` in place of its `[config]`.
 
 use redrill::InvalidDrill;
-use redrill_node::ServerVersion;
+use redrill_node::{Config, ServerVersion};
 use toml::{Table, Value};
 
-use crate::diagnosis::rules::unread_input::meant_by;
+use crate::import::UnusableConfig;
 use crate::import::facts::real_cluster::RealCluster;
+use crate::import::facts::settings::Fact;
 use crate::import::read::password_marks::may_be_equal;
 
 /// An import decides about settings, such as what a file leaves out or includes. It needs some nodes for that.
@@ -17,8 +18,8 @@ const ANY_SHARD: &str = "\
 pub enum RefusedConfig {
     #[error(transparent)]
     Invalid(#[from] InvalidDrill),
-    #[error("no server starts with the directive {0}. Did you mean {1}?")]
-    Typo(String, &'static str),
+    #[error(transparent)]
+    Unusable(#[from] UnusableConfig),
     #[error(
         "with these settings, no replica can log in to its master. Set masterauth to the value of requirepass, or give \
          --config the file that does"
@@ -43,13 +44,7 @@ pub fn replace_config(
             .with_config(text, name)
             .map_err(|error| error.explain(name, text))?;
     }
-    let mut left_out = cluster
-        .sources
-        .iter()
-        .flat_map(|source| &source.settings.left_out);
-    if let Some((name, meant)) = left_out.find_map(|name| Some((name, meant_by(name)?))) {
-        return Err(RefusedConfig::Typo(name.clone(), meant));
-    }
+    cluster.check_config()?;
     if has_wrong_masterauth(&cluster) {
         return Err(RefusedConfig::NoLogin);
     }
@@ -68,9 +63,13 @@ pub fn replace_config(
     })?;
     let mut config = take_table(&mut imported, "config");
     config.retain(|_, value| !value.is_table());
+    let is_decided = |name: &str| {
+        Config::directive(name)
+            .is_some_and(|directive| cluster.declared(directive.name) != Fact::Unknown)
+    };
     for (node, value) in take_table(keys, "config") {
         if let Value::Table(mut own) = value {
-            own.retain(|name, _| !config.contains_key(name));
+            own.retain(|name, _| !is_decided(name));
             config.insert(node, own.into());
         }
     }
