@@ -58,14 +58,14 @@ pub(super) struct Case {
 
 impl Case {
     pub(super) fn draw(number: u64) -> Self {
-        const HARMS: [Harm; 4] = [
-            Harm::SlowFailover,
-            Harm::EmptyRestart,
-            Harm::SplitBrain,
-            Harm::LateProgram,
-        ];
+        const HARMS: [Harm; 3] = [Harm::SlowFailover, Harm::EmptyRestart, Harm::SplitBrain];
         let mut dice = Dice::new(number);
-        let harm = HARMS[number as usize % HARMS.len()];
+        // A drill with a program takes as long as thirty others.
+        let harm = if number % 128 == 3 {
+            Harm::LateProgram
+        } else {
+            HARMS[number as usize % HARMS.len()]
+        };
         let node_timeout_ms = match harm {
             Harm::LateProgram => 1000 + dice.number_below(500),
             Harm::SlowFailover | Harm::EmptyRestart | Harm::SplitBrain => {
