@@ -50,12 +50,17 @@ pub(super) fn add_caveats(scenario: &mut Scenario, unknowns: &[Unknown]) {
         (CaveatKind::UnknownNodeTimeout, timeout),
         (CaveatKind::UnknownValues, others),
     ] {
+        let keys: Vec<String> = unknowns
+            .iter()
+            .map(|unknown| unknown.key().to_string())
+            .collect();
         let clauses: Vec<String> = unknowns.into_iter().map(Unknown::assumption).collect();
         all.extend((!clauses.is_empty()).then(|| Caveat {
             kind,
             words: format!(
-                "The limits are checked only for the case that {}.",
-                list(&clauses)
+                "The limits are checked only for the case that {}. Set {} in the drill.",
+                list(&clauses),
+                list(&keys)
             ),
         }));
     }

@@ -1,6 +1,7 @@
 //! `--config` for a drill: the settings of a `redis.conf` in place of its `[config]`.
 
 use redrill::InvalidDrill;
+use redrill::drill::unknown::logins;
 use redrill_node::{Config, ServerVersion};
 use toml::{Table, Value};
 
@@ -74,6 +75,12 @@ pub fn replace_config(
         }
     }
     keys.insert("config".to_owned(), config.into());
+    // With ACL users, the import does not know whether replicas can log in.
+    if let Some(unknown) = take_table(&mut imported, "cluster").remove(logins::KEY) {
+        let mut cluster = take_table(keys, "cluster");
+        cluster.entry(logins::KEY).or_insert(unknown);
+        keys.insert("cluster".to_owned(), cluster.into());
+    }
     if let Some(engine) = imported.remove("engine") {
         keys.insert("engine".to_owned(), engine);
     }

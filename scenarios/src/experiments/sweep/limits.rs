@@ -54,7 +54,7 @@ impl Sweep {
     }
 
     /// What the user's drill expects, and a sweep does not check.
-    pub(super) fn not_applied(&self) -> Vec<String> {
+    pub(super) fn not_applied(&self, has_lost_too_much: bool) -> Vec<String> {
         let replaced = self
             .base
             .expectations
@@ -68,6 +68,10 @@ impl Sweep {
             .any(|step| step.expectation.is_some());
         all.extend(
             (has_step && !self.file.is_of_library()).then(|| "the expect of the steps".to_owned()),
+        );
+        all.extend(
+            (has_lost_too_much && has_own_limits(&self.base))
+                .then(|| "the default limit for the loss".to_owned()),
         );
         all
     }

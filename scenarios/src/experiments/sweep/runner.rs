@@ -297,6 +297,10 @@ impl Sweep {
         let longest_timeout_ms = timeouts.max().unwrap_or(0);
         let has_yearly_rates =
             (runs.iter().flatten()).all(|run| run.simulation >= Some(FIRST_WITH_WEATHER_RUNS));
+        let has_lost_too_much = runs
+            .iter()
+            .flatten()
+            .any(|run| run.unexpected_loss.is_some());
         let configurations =
             self.configurations
                 .iter()
@@ -320,7 +324,7 @@ impl Sweep {
             seeds,
             parts: self.shard.part(self.seeds.clone()).into_iter().collect(),
             goals: self.goals.clone(),
-            not_applied: self.not_applied(),
+            not_applied: self.not_applied(has_lost_too_much),
             has_weather: !self.base.weather.is_calm(),
             faults: Some(Faults::of(&self.base, longest_timeout_ms * 1000)),
             has_yearly_rates,

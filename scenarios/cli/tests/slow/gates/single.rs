@@ -63,6 +63,9 @@ fn settings_that_a_run_would_lack_do_not_pass() {
     for (lines, code) in [
         ("cluster-node-timout 30000", 3),
         ("cluster-enabled no", 3),
+        ("port 0", 3),
+        ("replicaof 192.0.2.9 6379", 3),
+        ("rename-command PSYNC \"\"\nrename-command SYNC \"\"", 3),
         ("maxmemory-clients 1mb", 103),
         (
             "io-threads 4\ntcp-keepalive 60\nlazyfree-lazy-expire yes\nreplica-read-only yes",
@@ -221,4 +224,17 @@ fn a_shard_that_has_given_away_its_first_slots_can_still_lose_its_data() {
         done.out,
         done.err
     );
+}
+
+#[test]
+fn a_limit_is_not_proved_while_acl_users_may_lock_replicas_out() {
+    let folder = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
+    write(
+        "drill.toml",
+        "duration = '2s'\nexpect.failovers = 'max == 0'",
+    );
+    write("redis.conf", "cluster-enabled yes\nuser default off\n");
+    let done = redrill(folder.path(), &["run", "drill.toml", "--config=redis.conf"]);
+    assert_eq!(done.code, 103, "{}{}", done.out, done.err);
 }
