@@ -37,8 +37,8 @@ pub(crate) const RARE: &[&str] = &[
     "converge-within = '40s'",
     "exam = true",
     "accept = ['command-cost', 'data-above-maxmemory', 'lost-clients', 'open-outages', 'short-faults', 'skipped-steps', 'system-calls', \
-     'unknown-server', 'ignored-settings', 'pod-features', 'unchecked-writes', 'unknown-node-timeout', 'unknown-values', \
-     'unused-weather']",
+     'unknown-server', 'unknown-zones', 'ignored-settings', 'pod-features', 'unchecked-writes', 'unknown-node-timeout', \
+     'unknown-values', 'unused-weather']",
     "cluster.spares = 1",
     "cluster.first-port = 7100",
     "cluster.formation = 'formed' | 'meet'",
