@@ -5,9 +5,9 @@ use redrill::drill::unknown::logins;
 use redrill_node::{Config, ServerVersion};
 use toml::{Table, Value};
 
-use crate::import::UnusableConfig;
 use crate::import::facts::real_cluster::RealCluster;
 use crate::import::facts::settings::Fact;
+use crate::import::facts::settings::unusable::UnusableConfig;
 use crate::import::read::password_marks::may_be_equal;
 
 /// An import decides about settings, such as what a file leaves out or includes. It needs some nodes for that.
