@@ -25,7 +25,7 @@ fn drill(rate_per_s: u32) -> Drill {
         seconds: 10,
         node_timeout_ms: BenchDrill::default_node_timeout_ms(6),
     };
-    Drill::parse(&bench.text()).unwrap()
+    Drill::parse(bench.text()).unwrap()
 }
 
 fn run_in(world: WorldKind, drill: &Drill) -> Run {

@@ -23,7 +23,7 @@ fn text(seconds: u32, lines: &[&str]) -> String {
 }
 
 fn drill(seconds: u32, lines: &[&str]) -> Drill {
-    Drill::parse(&text(seconds, lines)).unwrap()
+    Drill::parse(text(seconds, lines)).unwrap()
 }
 
 fn log(drill: &Drill, world: WorldKind) -> Trace {
@@ -249,7 +249,7 @@ fn mistakes_in_addresses_are_reported() {
             "there is no node `m9`",
         ),
     ] {
-        let error = Drill::parse(&text(3, &[line])).unwrap_err().to_string();
+        let error = Drill::parse(text(3, &[line])).unwrap_err().to_string();
         assert!(error.contains(words), "{error}");
     }
 }
@@ -259,10 +259,7 @@ fn the_port_of_a_node_may_be_the_bus_port_of_another_only_on_another_host() {
     let with_replica_at = |address: &str| {
         let master = "{ name = 'm1', address = '10.0.0.1:7000', slots = ['0-16383'] }";
         let replica = format!("{{ name = 'r1', address = '{address}', replica-of = 'm1' }}");
-        Drill::parse(&text(
-            1,
-            &[&format!("cluster.node = [{master}, {replica}]")],
-        ))
+        Drill::parse(text(1, &[&format!("cluster.node = [{master}, {replica}]")]))
     };
     let error = with_replica_at("10.0.0.1:17000").unwrap_err().to_string();
     assert!(error.contains("m1 and r1 both have"), "{error}");

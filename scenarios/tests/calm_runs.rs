@@ -6,7 +6,7 @@ use redrill_reports::summary::DrillOutcome::{self, Inconclusive, Pass};
 const DEAD_REPLICA: &str = "step = [{ at = '1s', crash = 'r1' }]";
 
 fn outcome(drill: &str, limit: &str) -> DrillOutcome {
-    let drill = Drill::parse(&format!("duration = '4s'\n{drill}\nexpect.{limit}")).unwrap();
+    let drill = Drill::parse(format!("duration = '4s'\n{drill}\nexpect.{limit}")).unwrap();
     drill.seeds(0..2).simulate(&|_| ()).unwrap().summary.outcome
 }
 
@@ -27,7 +27,7 @@ fn a_limit_that_is_met_without_any_fault_gets_no_warning() {
     let limit = "write-gap = 'max < 1s'";
     assert_eq!(outcome("", limit), Pass);
     assert!(
-        Drill::parse(&format!("expect.{limit}"))
+        Drill::parse(format!("expect.{limit}"))
             .unwrap()
             .warnings()
             .is_empty()

@@ -10,7 +10,7 @@ use redrill_sim::trace::{Event, Outcome, Record, Trace};
 fn in_both_worlds(text: &str) -> impl Iterator<Item = Trace> {
     let start = "config.cluster-node-timeout = 2000\nworkload.writes = 1.0\nworkload.keys = 'uniform(10)'\n\
                  workload.clients = { count = 1, rate = '50/s', slots-of = 'm1' }";
-    let drill = Drill::parse(&format!("{start}\n{text}")).unwrap();
+    let drill = Drill::parse(format!("{start}\n{text}")).unwrap();
     let run = move |world: &WorldKind| redrill_sim::run(drill.scenario(), 0, *world).unwrap().trace;
     [WorldKind::Event, WorldKind::Turmoil].iter().map(run)
 }
@@ -127,7 +127,7 @@ fn wait_takes_longer_from_valkey_8_1_on() {
                  workload = { writes = 1.0, wait-for-replicas = 1, clients = { count = 1, rate = '10/s', timeout = '3s' } }";
     for world in [WorldKind::Event, WorldKind::Turmoil] {
         let [old_us, new_us] = ["valkey-8.0", "valkey-8.1"].map(|engine| {
-            let drill = Drill::parse(&format!("engine = '{engine}'\n{drill}")).unwrap();
+            let drill = Drill::parse(format!("engine = '{engine}'\n{drill}")).unwrap();
             let all = latencies_us(&redrill_sim::run(drill.scenario(), 0, world).unwrap().trace);
             all[all.len() - 1]
         });

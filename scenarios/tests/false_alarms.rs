@@ -108,7 +108,7 @@ fn clients_and_results_ignore_a_second_cluster() {
     let cut = "[[step]]\nat = '5s'\npartition = [['m1', 'r1'], 'rest']\nexpect = 'no-failover'\n";
     for more in ["", ", hedge = '100ms'"] {
         let clients = format!("workload.clients = {{ count = 8, rate = '10/s'{more} }}\n");
-        let drill = Drill::parse(&format!("{clients}{SECOND_CLUSTER}{cut}")).unwrap();
+        let drill = Drill::parse(format!("{clients}{SECOND_CLUSTER}{cut}")).unwrap();
         let outcome = drill.run_with(|run| {
             let is_at_spare = |it: &Event| matches!(it, Event::Operation(it) if it.node >= Some(6));
             assert!(

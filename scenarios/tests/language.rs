@@ -264,7 +264,7 @@ fn load_text_error(text: &str) -> String {
 #[test]
 fn only_data_that_would_fill_maxmemory_get_a_warning() {
     for (maxmemory, warnings) in [("1gb", 1), ("3gb", 0), ("0", 0)] {
-        let drill = redrill::Drill::parse(&format!(
+        let drill = redrill::Drill::parse(format!(
             "data.size = '2GB'\nconfig.maxmemory = '{maxmemory}'"
         ));
         assert_eq!(drill.unwrap().warnings().len(), warnings, "{maxmemory}");

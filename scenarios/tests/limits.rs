@@ -39,14 +39,14 @@ fn assert_limit(limit: Limit, read: impl Fn(u64) -> Result<Drill, redrill::Inval
 fn listed(limit: Limit, item: impl Fn(u64) -> String) {
     assert_limit(limit, |count| {
         let items: Vec<String> = (1..=count).map(&item).collect();
-        Drill::parse(&items.concat())
+        Drill::parse(items.concat())
     });
 }
 
 #[test]
 fn the_cluster_and_its_clients() {
     assert_limit(NODES, |count| {
-        Drill::parse(&format!(
+        Drill::parse(format!(
             "[cluster]\nmasters = 1000\nreplicas-per-master = 0\nspares = {}",
             count - 1000
         ))
@@ -64,7 +64,7 @@ fn the_cluster_and_its_clients() {
     });
     assert_limit(ZONES, |count| {
         let zones: Vec<String> = (0..count).map(|zone| format!("\"z{zone}\"")).collect();
-        Drill::parse(&format!(
+        Drill::parse(format!(
             "[cluster]\nzones = [{}]\n[workload]\nclients = {{ count = 1 }}",
             zones.join(", ")
         ))
@@ -73,13 +73,13 @@ fn the_cluster_and_its_clients() {
         "[[workload.clients]]\ncount = 1\nrate = \"1/min\"\n".to_owned()
     });
     assert_limit(CLIENTS, |count| {
-        Drill::parse(&format!(
+        Drill::parse(format!(
             "[workload]\nclients = {{ count = {count}, rate = \"1/min\" }}"
         ))
     });
     assert_limit(OPERATIONS, |count| {
         let rate = count as f64 / 100.0;
-        Drill::parse(&format!(
+        Drill::parse(format!(
             "duration = \"100s\"\n[workload]\nclients = {{ count = 1, rate = \"{rate}/s\" }}"
         ))
     });
@@ -111,10 +111,7 @@ fn the_lists_of_a_drill() {
         let limits: Vec<String> = (0..count)
             .map(|ms| format!("\"max < {}ms\"", 20_000 + ms))
             .collect();
-        Drill::parse(&format!(
-            "[expect]\nfailover-time = [{}]",
-            limits.join(", ")
-        ))
+        Drill::parse(format!("[expect]\nfailover-time = [{}]", limits.join(", ")))
     });
 }
 
@@ -122,10 +119,10 @@ fn the_lists_of_a_drill() {
 fn names_and_overrides() {
     let name = |count: u64| "x".repeat(count as usize);
     assert_limit(NAME_BYTES, |count| {
-        Drill::parse(&format!("name = \"{}\"", name(count)))
+        Drill::parse(format!("name = \"{}\"", name(count)))
     });
     assert_limit(NAME_BYTES, |count| {
-        Drill::parse(&format!("[cluster]\nzones = [\"{}\", \"b\"]", name(count)))
+        Drill::parse(format!("[cluster]\nzones = [\"{}\", \"b\"]", name(count)))
     });
     assert_limit(OVERRIDES, |count| {
         let folder = tempfile::tempdir().unwrap();

@@ -18,7 +18,7 @@ cluster-node-timeout = 10000
 fn on(cluster: &str, drill: Drill) -> Result<Drill, InvalidDrill> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, cluster).unwrap();
-    drill.set(&redrill::internal::on_cluster(file.path()))
+    drill.set(redrill::internal::on_cluster(file.path()))
 }
 
 fn library_on(cluster: &str, name: &str) -> Drill {
@@ -250,7 +250,7 @@ fn a_mistake_says_what_is_wrong() {
         ),
         ("at = '1s'\ncrash = '4/3:masters'", "invalid share"),
     ] {
-        let error = Drill::parse(&format!("[[step]]\n{step}"))
+        let error = Drill::parse(format!("[[step]]\n{step}"))
             .unwrap_err()
             .to_string();
         assert!(error.contains(message), "{step}: {error}");

@@ -255,7 +255,7 @@ fn writes_that_a_second_cluster_displaces_have_that_one_cause() {
 fn a_restarted_replica_loads_its_data_also_without_save_points() {
     let text = "duration = '15s'\nconfig.cluster-node-timeout = 1000\nstep = [{ at = '1s', crash = 'r1', restart-after = '1s' }, { at = '4s', crash = 'm1' }]";
     for (size, failovers) in [("0B", 1), ("5GB", 0)] {
-        let drill = redrill::Drill::parse(&format!("data.size = '{size}'\n{text}")).unwrap();
+        let drill = redrill::Drill::parse(format!("data.size = '{size}'\n{text}")).unwrap();
         let summary = drill.seed(0).simulate(&|_| ()).unwrap().summary;
         assert_eq!(
             summary.runs[0].measures.as_ref().unwrap().steps[1].failovers,

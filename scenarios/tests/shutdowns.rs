@@ -20,7 +20,7 @@ clients = { per-master = 1, rate = "500/s" }
 const RESTART: &str = "[[step]]\nat = '3s'\njitter = '1s'\nrestart = 'm1'\n";
 
 fn drill(more: &str) -> Drill {
-    Drill::parse(&format!("{DRILL}{more}")).unwrap().seeds(0..4)
+    Drill::parse(format!("{DRILL}{more}")).unwrap().seeds(0..4)
 }
 
 fn most(measure: &str, drill: Drill) -> f64 {

@@ -70,7 +70,7 @@ const RECORDED: (u32, [(&str, WorldKind, &str); 5]) = (
 
 fn hash(engine: &str, world: WorldKind) -> String {
     let drill = Drill::parse(DRILL).unwrap();
-    let drill = drill.set(&format!("engine={engine}")).unwrap().world(world);
+    let drill = drill.set(format!("engine={engine}")).unwrap().world(world);
     let outcome = drill.seed(5).simulate(&|_| ()).unwrap();
     outcome.summary.runs[0].trace_hash.unwrap().to_string()
 }

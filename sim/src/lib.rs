@@ -34,6 +34,7 @@ pub use worlds::real::{
     CERTIFICATE, ServerError, find_client, find_module, find_server, ignored_settings,
 };
 
+pub use worlds::baselines::{self, Baselines};
 pub use worlds::run::{Run, RunError, in_parallel, run, run_programs};
 pub use worlds::run_folder::exit_during_runs;
 pub use worlds::{failure, live, panics, program, run};

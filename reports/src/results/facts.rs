@@ -512,6 +512,9 @@ pub(crate) struct OwnFigures {
     pub(crate) client: ClientNumber,
     /// The longest, if it was notable.
     pub(crate) standstill: Option<Standstill>,
+    /// If only one kind of command stood still for so long.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) stalled_kind: Option<String>,
     pub(crate) lost: u64,
     /// Those of them that it may have given up before their acknowledgement.
     pub(crate) lost_late: u64,

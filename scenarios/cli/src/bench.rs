@@ -361,7 +361,7 @@ fn timed(
     bench: BenchDrill,
     world: WorldKind,
 ) -> Result<(Run, Duration), String> {
-    let drill = Drill::parse(&bench.text());
+    let drill = Drill::parse(bench.text());
     let drill = drill.and_then(|drill| arguments.server.iter().try_fold(drill, Drill::server));
     let drill = drill.map_err(|bad| bad.to_string())?;
     let started = Instant::now();

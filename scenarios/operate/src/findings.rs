@@ -32,7 +32,7 @@ pub fn named(name: &str) -> Option<Finding> {
 pub fn drill_on(finding: Finding, server: &Server, others: &[Server]) -> Option<Drill> {
     let drill = Drill::from_library(finding.drill.name).ok()?;
     let own = server.build.engine;
-    drill.clone().set(&format!("engine={}", own.name())).ok()?;
+    drill.clone().set(format!("engine={}", own.name())).ok()?;
     let mut servers = RealServers::default().server(&server.path).ok()?;
     let engines = drill.scenario().engines().into_iter();
     for engine in engines.filter(|it| *it != drill.scenario().engine) {

@@ -3,10 +3,9 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use redrill_sim::WorldKind;
 use redrill_sim::program::Program;
-use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::ClientNumber;
+use redrill_sim::scenario::{Origin, Scenario};
+use redrill_sim::{Baselines, WorldKind};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -39,6 +38,9 @@ impl TestClient {
     /// `given` other programs have their code already.
     pub(super) fn add_to(&self, scenario: &mut Scenario, given: usize) {
         client::add(scenario, &self.name, self.zone, given);
+        if let Some(last) = scenario.workload.clients.last_mut() {
+            last.program.is_endless |= self.is_endless;
+        }
         if let Code::Function(function) = &self.code {
             function.add_to(scenario);
         }
@@ -53,13 +55,17 @@ impl Drill {
     /// # mod shop {
     /// # pub fn run(url: &str) -> std::io::Result<()> {
     /// #     use std::io::{Read, Write};
-    /// #     let mut node = std::net::TcpStream::connect(&url["redis://".len()..])?;
-    /// #     node.write_all(b"DBSIZE\r\n")?;
-    /// #     node.read(&mut [0; 99]).map(drop)
+    /// #     loop {
+    /// #         let mut node = std::net::TcpStream::connect(&url["redis://".len()..])?;
+    /// #         node.write_all(b"DBSIZE\r\n")?;
+    /// #         node.read(&mut [0; 99])?;
+    /// #         std::thread::sleep(std::time::Duration::from_millis(100));
+    /// #     }
     /// # }
     /// # }
     /// redrill::Drill::parse("config.cluster-node-timeout = 2000")?
     ///     .program("shop", |cluster| shop::run(cluster.url()))
+    ///     .endless()
     ///     .script(|cluster| {
     ///         cluster.crash("m1")?;
     ///         cluster.wait_for_failover()?;
@@ -71,7 +77,7 @@ impl Drill {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
-    /// For each seed, `code` runs in a new process of the test program. **Nothing else of the test runs there**, so it cannot
+    /// For each seed, and once before without faults, `code` runs in a new process of the test program. **Nothing else of the test runs there**, so it cannot
     /// capture variables, and shares no memory with the test. [`Self::program_with`] gives it a value.
     ///
     /// The run fails if the code returns an error, panics on any thread, or does not work again after the faults. When the drill
@@ -80,10 +86,10 @@ impl Drill {
     #[must_use]
     pub fn program<R: ClientResult + 'static>(
         self,
-        name: &str,
+        name: impl AsRef<str>,
         code: fn(ProgramCluster) -> R,
     ) -> Self {
-        self.add_client::<R>(name, None, Code::Function(Function::new(code)))
+        self.add_client::<R>(name.as_ref(), None, Code::Function(Function::new(code)))
     }
 
     /// As [`Self::program`], and the code gets a copy of `value`.
@@ -102,11 +108,17 @@ impl Drill {
     #[must_use]
     #[track_caller]
     #[allow(clippy::panic, reason = "as an assertion, in a test")]
-    pub fn program_with<V, R>(self, name: &str, value: V, code: fn(ProgramCluster, V) -> R) -> Self
+    pub fn program_with<V, R>(
+        self,
+        name: impl AsRef<str>,
+        value: V,
+        code: fn(ProgramCluster, V) -> R,
+    ) -> Self
     where
         V: Serialize + DeserializeOwned + 'static,
         R: ClientResult + 'static,
     {
+        let name = name.as_ref();
         let json = match serde_json::to_string(&value) {
             Ok(json) if json.len() <= VALUE_BYTES => json,
             Ok(_) => panic!(
@@ -119,8 +131,7 @@ impl Drill {
 
     /// Says that the [program](Self::program) before this call never returns, as a service does.
     ///
-    /// Otherwise code that `SIGTERM` has ended might have been on its way to a last check. redrill then runs it once more, for
-    /// five minutes and without faults, and fails the test if it returns in that time.
+    /// `SIGTERM` ends it after the other programs, and its commands decide. Any other code must return, so that its checks run.
     ///
     /// ```
     /// let drill = redrill::Drill::parse("")?.program("idle", |_| -> () { loop { std::thread::park() } }).endless();
@@ -137,17 +148,11 @@ impl Drill {
             Some(client) if matches!(client.code, Code::Function(_)) => client.is_endless = true,
             Some(_) | None => panic!("call endless() right after program() or program_with()"),
         }
+        let mut clients = self.loaded.scenario.workload.clients.iter_mut();
+        if let Some(function) = clients.rfind(|client| client.program.origin == Origin::Function) {
+            function.program.is_endless = true;
+        }
         self
-    }
-
-    pub(super) fn endless_programs(&self) -> Vec<ClientNumber> {
-        let is_endless = |name: &str| {
-            let mut own = self.clients.iter();
-            own.any(|client| client.is_endless && client.name == name)
-        };
-        let all = (0..).zip(&self.scenario().workload.clients);
-        let endless = all.filter(|(_, client)| is_endless(&client.name));
-        endless.map(|(number, _)| number).collect()
     }
 
     /// Runs the code of [`Self::program`] in real time, on real ports of loopback. Then it also reaches other services there, but
@@ -241,7 +246,7 @@ impl Drill {
     /// Adds async code that takes its connections from [`Cluster`]. Code that opens them itself needs [`Self::program`].
     /// It starts when the load of the drill starts, and runs in simulated time, in the
     /// turmoil world or beside real servers. If the drill has a `[[program]]` with this name, its steps can name the client.
-    /// `code` is called once per seed, and again whenever a step starts the program again.
+    /// `code` is called once without faults, once per seed, and again whenever a step starts the program again.
     ///
     /// The run fails if the code returns an error, panics, has not returned at the end of the drill, or does not work again
     /// after the faults.
@@ -262,14 +267,14 @@ impl Drill {
     #[must_use]
     pub fn client<F, R>(
         self,
-        name: &str,
+        name: impl AsRef<str>,
         code: impl Fn(Cluster) -> F + Send + Sync + 'static,
     ) -> Self
     where
         F: Future<Output = R> + 'static,
         R: ClientResult + 'static,
     {
-        self.add_client::<R>(name, None, Code::Task(client::program(code)))
+        self.add_client::<R>(name.as_ref(), None, Code::Task(client::program(code)))
     }
 
     /// Adds a client as [`Drill::client`] does, in a zone of the drill.
@@ -290,14 +295,15 @@ impl Drill {
     #[allow(clippy::panic, reason = "as an assertion, in a test")]
     pub fn client_in<F, R>(
         self,
-        zone: &str,
-        name: &str,
+        zone: impl AsRef<str>,
+        name: impl AsRef<str>,
         code: impl Fn(Cluster) -> F + Send + Sync + 'static,
     ) -> Self
     where
         F: Future<Output = R> + 'static,
         R: ClientResult + 'static,
     {
+        let zone = zone.as_ref();
         let zones = &self.scenario().cluster.zones;
         let Some(index) = zones.iter().position(|known| known == zone) else {
             panic!(
@@ -305,7 +311,11 @@ impl Drill {
                 zones.join(", ")
             );
         };
-        self.add_client::<R>(name, Some(index), Code::Task(client::program(code)))
+        self.add_client::<R>(
+            name.as_ref(),
+            Some(index),
+            Code::Task(client::program(code)),
+        )
     }
 
     /// `R` is what the code returns.
@@ -327,7 +337,7 @@ impl Drill {
         );
         self.clients.push(client);
         self.world = WorldKind::Turmoil;
-        self.own_ends = Arc::default();
+        self.baselines = Baselines::default();
         self
     }
 

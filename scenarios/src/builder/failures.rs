@@ -21,6 +21,7 @@ use super::rerun::{Rerun, selected_seed, target_folder};
 use super::seeds::{Each, Seen};
 use super::{Drill, warnings};
 use crate::drill::stand_ins::replace_passwords;
+use crate::drill::text_file::file_name;
 use crate::run::RunDrillError;
 use crate::run::finished::FinishedRun;
 use crate::run::outcome::{DRILL_FILE, LOG_FILE, Outcome};
@@ -180,7 +181,10 @@ impl Drill {
         let digest = xxh3_64(report.as_bytes()) ^ xxh3_64(drill.as_bytes());
         let name = format!(
             "{}-{}-{:08x}",
-            self.file_name(),
+            self.rerun
+                .as_ref()
+                .and_then(Rerun::test)
+                .map_or_else(|| self.file_name(), file_name),
             kept.summary.seed,
             digest as u32
         );

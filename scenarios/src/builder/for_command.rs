@@ -1,7 +1,6 @@
 //! What the command needs of a [`Drill`], and a test does not. Any release may change it.
 
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use redrill_reports::summary::{Invocation, RunSummary};
@@ -69,14 +68,10 @@ impl Drill {
         Some(keys.to_string())
     }
 
-    /// For changes that do not decide whether a program ends by itself. Finding that out takes a long run.
     pub fn with_changes(&self, changes: &[String]) -> Result<Self, InvalidDrill> {
         let mut drill = self.clone();
         drill.overrides.extend_from_slice(changes);
-        Ok(Self {
-            own_ends: Arc::clone(&self.own_ends),
-            ..drill.parse_again()?
-        })
+        drill.parse_again()
     }
 
     /// Says that the overrides are those of `--kubernetes file`, followed by `given`.

@@ -170,6 +170,7 @@ impl LiveDrill {
             programs,
             takes_requests: true,
             pace: None,
+            baseline: None,
             move_epoch: Some(&|drawn_ms| leader.borrow_mut().epoch_ms(drawn_ms)),
         };
         let mut whole = None;

@@ -10,13 +10,11 @@ pub(crate) mod warnings;
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
 
 use redrill_reports::summary::RunSummary;
-use redrill_sim::judge::programs::OwnEnds;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::subject::Clients;
-use redrill_sim::{RunError, WorldKind};
+use redrill_sim::{Baselines, RunError, WorldKind};
 use rustc_hash::FxHashSet;
 
 use crate::drill::written::NewDrill;
@@ -55,8 +53,7 @@ pub struct Drill {
     has_file: bool,
     /// What repeats a run in place of `redrill run`.
     rerun: Option<Rerun>,
-    /// When its programs end by themselves, once a run has had to find that out.
-    own_ends: Arc<OnceLock<Result<OwnEnds, RunError>>>,
+    baselines: Baselines,
 }
 
 impl Drill {
@@ -86,8 +83,8 @@ impl Drill {
     ///
     /// # Errors
     /// [`InvalidDrill`] with similar names if the library has no such drill.
-    pub fn from_library(name: &str) -> Result<Self, InvalidDrill> {
-        Self::read(DrillFile::in_library(name)?, &[])
+    pub fn from_library(name: impl AsRef<str>) -> Result<Self, InvalidDrill> {
+        Self::read(DrillFile::in_library(name.as_ref())?, &[])
     }
 
     /// Reads the text of a drill.
@@ -100,8 +97,8 @@ impl Drill {
     ///
     /// # Errors
     /// [`InvalidDrill`] with all errors in the text.
-    pub fn parse(text: &str) -> Result<Self, InvalidDrill> {
-        Self::parse_with(text, &[])
+    pub fn parse(text: impl AsRef<str>) -> Result<Self, InvalidDrill> {
+        Self::parse_with(text.as_ref(), &[])
     }
 
     fn read(file: DrillFile, overrides: &[String]) -> Result<Self, InvalidDrill> {
@@ -130,7 +127,7 @@ impl Drill {
             wants_real_time: false,
             has_file: true,
             rerun: None,
-            own_ends: Arc::default(),
+            baselines: Baselines::default(),
         })
     }
 
@@ -146,8 +143,8 @@ impl Drill {
     ///
     /// # Errors
     /// [`InvalidDrill`] if the drill is not valid with this value.
-    pub fn set(mut self, change: &str) -> Result<Self, InvalidDrill> {
-        self.overrides.push(change.to_owned());
+    pub fn set(mut self, change: impl AsRef<str>) -> Result<Self, InvalidDrill> {
+        self.overrides.push(change.as_ref().to_owned());
         self.parse_again()
     }
 
@@ -190,19 +187,16 @@ impl Drill {
     pub(crate) fn with_text(&self, file: &Path, text: String) -> Result<Self, InvalidDrill> {
         let file = DrillFile::new(&file.to_string_lossy(), &self.file.default_name, text);
         let overrides = Vec::new();
-        let mut drill = Self {
+        Self {
             file,
             overrides,
             ..self.clone()
         }
-        .parse_again()?;
-        drill.own_ends = Arc::clone(&self.own_ends);
-        Ok(drill)
+        .parse_again()
     }
 
     fn parse_again(mut self) -> Result<Self, InvalidDrill> {
         self.loaded = self.parse_with_clients(&self.file, &self.overrides)?;
-        self.own_ends = Arc::default();
         Ok(self)
     }
 
@@ -352,6 +346,6 @@ impl NewDrill {
     /// # Errors
     /// [`InvalidDrill`] with all errors. They refer to lines of [`Self::text`].
     pub fn build(&self) -> Result<Drill, InvalidDrill> {
-        Drill::parse(&self.text())
+        Drill::parse(self.text())
     }
 }

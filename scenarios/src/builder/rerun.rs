@@ -21,9 +21,7 @@ impl Rerun {
             words.push("--doc".to_owned());
             return Some(Self(words));
         }
-        if profile_folder(&program)?.ends_with("release") {
-            words.push("--release".to_owned());
-        }
+        words.extend(build_options(profile_folder(&program)?));
         words.extend(
             test_file(&program)
                 .into_iter()
@@ -49,6 +47,12 @@ impl Rerun {
     pub(super) fn of_program() -> Self {
         let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
         Self(words.collect())
+    }
+
+    /// The name of its test, if it runs a single one.
+    pub(super) fn test(&self) -> Option<&str> {
+        let mut words = self.0.iter().skip_while(|word| *word != "--exact");
+        words.nth(1).map(String::as_str)
     }
 
     /// `None`: with all seeds.
@@ -97,6 +101,26 @@ fn profile_folder(program: &Path) -> Option<&Path> {
     above(1, "deps").or_else(|| above(1, "out").and(above(4, "build")))
 }
 
+/// `--target` and `--profile`, from the folder `target/[TRIPLE/]PROFILE`. Only the target folder itself has the file that we look for.
+fn build_options(profile: &Path) -> Vec<String> {
+    let name = |folder: &Path| Some(folder.file_name()?.to_string_lossy().into_owned());
+    let is_target = |folder: &Path| folder.join(".rustc_info.json").is_file();
+    let triple = profile
+        .parent()
+        .filter(|folder| !is_target(folder) && folder.parent().is_some_and(is_target));
+    let mut words: Vec<String> = triple
+        .and_then(name)
+        .into_iter()
+        .flat_map(|triple| ["--target".to_owned(), triple])
+        .collect();
+    match name(profile).as_deref() {
+        None | Some("debug") => {}
+        Some("release") => words.push("--release".to_owned()),
+        Some(other) => words.extend(["--profile".to_owned(), other.to_owned()]),
+    }
+    words
+}
+
 fn package_folder() -> Option<PathBuf> {
     std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from)
 }
@@ -129,6 +153,26 @@ fn test_file(program: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_command_keeps_the_profile_and_the_target() {
+        let target = tempfile::tempdir().unwrap();
+        std::fs::write(target.path().join(".rustc_info.json"), "").unwrap();
+        for (folder, options) in [
+            ("debug", ""),
+            ("release", "--release"),
+            ("ci", "--profile ci"),
+            (
+                "x86_64-unknown-linux-musl/ci",
+                "--target x86_64-unknown-linux-musl --profile ci",
+            ),
+        ] {
+            assert_eq!(
+                build_options(&target.path().join(folder)).join(" "),
+                options
+            );
+        }
+    }
 
     #[test]
     fn a_test_is_known_in_both_layouts_of_cargo() {

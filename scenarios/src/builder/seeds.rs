@@ -2,21 +2,23 @@
 //!
 //! Nothing here is generic, so the simulation is compiled in this crate and not in the user's, which may have no optimization.
 
-use redrill_sim::trace::Event;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use redrill_hooks::guard::Guard;
 use redrill_reports::summary::{Invocation, RunSummary};
+use redrill_sim::baselines;
+use redrill_sim::judge::programs::Baseline;
 use redrill_sim::live::{Setup, run_steered};
 use redrill_sim::program::Program;
-use redrill_sim::run::add_own_ends;
-use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::caveat::Bearing;
+use redrill_sim::scenario::{Origin, Scenario};
 use redrill_sim::{RunError, WorldKind};
-use toml::{Table, Value};
+use toml::Table;
 
 use super::Drill;
-use crate::drill::InvalidDrill;
+use crate::drill::{InvalidDrill, program_tables};
 use crate::real_time::reason::Reason;
 use crate::real_time::stage::Stage;
 use crate::run::RunDrillError;
@@ -31,6 +33,9 @@ use crate::steer::script::{ScriptEnd, ScriptedDrill, ScriptedRun};
 
 /// How much simulated time passes between two chances to cancel a run.
 const WATCHED_EVERY_US: u64 = 200_000;
+
+/// The length of a baseline that takes real time.
+const REAL_BASELINE_US: u64 = 5_000_000;
 
 /// A run that has ended.
 pub(super) struct Seen<'a> {
@@ -58,6 +63,7 @@ struct Batch<'a> {
     programs: Vec<Program>,
     scripted: Option<Arc<ScriptedDrill>>,
     real_time: Option<Reason>,
+    baseline: Option<Arc<Baseline>>,
     names_bugs: bool,
     tries_repairs: bool,
     each: Each<'a>,
@@ -137,10 +143,14 @@ impl Drill {
     ) -> Result<Option<RunSummary>, RunError> {
         self.threads()?;
         let (scenario, mut is_cancelled) = (self.scenario(), false);
+        let baseline = self.baseline()?;
         let run = run_steered(
             scenario,
             seed,
-            &Setup::in_world(self.used_world()),
+            &Setup {
+                baseline: baseline.as_ref(),
+                ..Setup::in_world(self.used_world())
+            },
             &mut |mut controls| {
                 while !controls.is_over() && !is_cancelled {
                     controls.advance_to(controls.now_us() + WATCHED_EVERY_US);
@@ -177,18 +187,8 @@ impl Drill {
         if self.clients.is_empty() {
             return keys;
         }
-        let programs = scenario
-            .workload
-            .clients
-            .iter()
-            .filter(|client| client.is_program);
-        let programs = programs.map(|program| {
-            let zone = &scenario.cluster.zones[program.zone];
-            let keys = [("name", &program.name), ("zone", zone)];
-            Table::from_iter(keys.map(|(key, value)| (key.to_owned(), Value::from(value.as_str()))))
-        });
         let mut with_programs = keys.clone();
-        with_programs.insert("program".to_owned(), programs.collect::<Vec<_>>().into());
+        with_programs.insert("program".to_owned(), program_tables(scenario));
         // In Rust, a client can have any name.
         match self.parse_whole(with_programs.to_string()) {
             Ok(_) => with_programs,
@@ -205,6 +205,57 @@ impl Drill {
         );
         scripted.waits_for_programs = !self.functions().is_empty();
         Some(Arc::new(scripted))
+    }
+
+    /// The first call makes it, on a thread of its own, so that it takes no random numbers from a seed.
+    fn baseline(&self) -> Result<Option<Arc<Baseline>>, RunError> {
+        let (scenario, real_time) = (self.scenario(), self.why_real_time()?);
+        let mut programs = scenario.workload.clients.iter();
+        let may_be_suite = programs.any(|client| client.program.origin == Origin::Command);
+        let has_faults =
+            self.script.is_some() || !scenario.steps.is_empty() || !scenario.weather.is_calm();
+        if scenario.program_clients().next().is_none() || !has_faults && !may_be_suite {
+            return Ok(None);
+        }
+        with_seeded_thread(baselines::SEED, || {
+            let _guard = self.guard(real_time)?;
+            let programs = self.tasks();
+            let setup = Setup {
+                programs: &programs,
+                ..Setup::in_world(self.used_world())
+            };
+            let longest_us = real_time.map_or(u64::MAX, |_| REAL_BASELINE_US);
+            self.baselines.of(scenario, longest_us, &|calm, steer| {
+                let Some(reason) = real_time else {
+                    return run_steered(calm, baselines::SEED, &setup, steer);
+                };
+                let stage = self.stage(calm, baselines::SEED, reason)?;
+                stage.run(&setup, |setup| {
+                    run_steered(&stage.scenario, baselines::SEED, setup, steer)
+                })
+            })
+        })
+    }
+
+    /// Keeps the user's code on this thread from real servers.
+    fn guard(&self, real_time: Option<Reason>) -> Result<Option<Guard>, RunError> {
+        let guard = (!self.clients.is_empty())
+            .then(|| real_sockets::guard(self.scenario()))
+            .transpose()?;
+        if let (Some(guard), Some(Reason::Debugger)) = (&guard, real_time) {
+            guard.confine();
+        }
+        Ok(guard)
+    }
+
+    fn stage(&self, scenario: &Scenario, seed: u64, reason: Reason) -> Result<Rc<Stage>, RunError> {
+        let world = self.used_world();
+        Stage::new(scenario, seed, world, &self.functions(), reason).map_err(|error| {
+            RunError::World {
+                world,
+                why: format!("the nodes get no real ports: {error}"),
+            }
+        })
     }
 
     pub(crate) fn why_real_time(&self) -> Result<Option<Reason>, RunError> {
@@ -241,6 +292,7 @@ impl<'a> Batch<'a> {
             programs: drill.tasks(),
             scripted: drill.scripted(drill.scenario()),
             real_time: drill.why_real_time()?,
+            baseline: drill.baseline()?,
             // Only the event world repeats a run in almost no time.
             names_bugs: is_single && drill.used_world() == WorldKind::Event,
             tries_repairs,
@@ -257,15 +309,10 @@ impl<'a> Batch<'a> {
     }
 
     fn run_here(&self, seed: u64) -> Result<RunSummary, RunError> {
-        let has_clients = !self.drill.clients.is_empty();
-        let guard = has_clients
-            .then(|| real_sockets::guard(self.drill.scenario()))
-            .transpose()?;
-        if let (Some(guard), Some(Reason::Debugger)) = (&guard, self.real_time) {
-            guard.confine();
-        }
+        let guard = self.drill.guard(self.real_time)?;
         let setup = Setup {
             programs: &self.programs,
+            baseline: self.baseline.as_ref(),
             ..Setup::in_world(self.drill.used_world())
         };
         let mut ended = match self.real_time {
@@ -321,13 +368,8 @@ impl<'a> Batch<'a> {
         setup: &Setup<'_>,
         reason: Reason,
     ) -> Result<ScriptedRun, RunError> {
-        let (drill, world) = (self.drill, setup.world);
-        let stage = Stage::new(drill.scenario(), seed, world, &drill.functions(), reason).map_err(
-            |error| RunError::World {
-                world,
-                why: format!("the nodes get no real ports: {error}"),
-            },
-        )?;
+        let drill = self.drill;
+        let stage = drill.stage(drill.scenario(), seed, reason)?;
         let placement = &stage.placement;
         let mut ended = stage.run(setup, |setup| match drill.scripted(&stage.scenario) {
             Some(scripted) => scripted.run(seed, setup, &|text| {
@@ -335,7 +377,7 @@ impl<'a> Batch<'a> {
             }),
             None => ScriptedRun::without_script(&stage.scenario, seed, setup),
         });
-        ended.end.notes = [vec![reason.note()], stage.notes(&drill.endless_programs())].concat();
+        ended.end.notes = [vec![reason.note()], stage.notes()].concat();
         ended.end.values = stage.values();
         Ok(ended)
     }
@@ -346,13 +388,9 @@ impl<'a> Batch<'a> {
             Some(scripted) => scripted.run(seed, setup, &|text| drill.parse_whole(text)),
             None => ScriptedRun::without_script(drill.scenario(), seed, setup),
         };
-        let run = run.and_then(|mut run| {
-            let endless = drill.endless_programs().into_iter();
-            let events = endless.map(|client| Event::Endless { client });
-            run.trace.add_after_load(events);
-            add_own_ends(&mut run, drill.scenario(), setup, &drill.own_ends)?;
+        let run = run.map(|mut run| {
             end.values = values::take(&mut run.trace);
-            Ok(run)
+            run
         });
         ScriptedRun { run, end }
     }

@@ -67,7 +67,7 @@ use tree::Value;
 pub(crate) use validate::ENDLESS_RECORDING_US;
 pub use validate::conditions::{Condition, Trouble};
 pub use validate::next_start::{Difference, NextStart};
-pub(crate) use validate::programs::spec as program_spec;
+pub(crate) use validate::programs::{spec as program_spec, tables as program_tables};
 pub use validate::{even_slots, slowest_failover_us};
 
 /// A valid drill.

@@ -286,6 +286,9 @@ section! {
     Program, "[[program]]" {
         name: String = "name",
         zone: String = "zone",
+        endless: bool = "endless",
+        optional: bool = "optional",
+        may_stop: OneOrMany<String> = "may-stop",
     }
 }
 

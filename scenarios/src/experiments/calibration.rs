@@ -73,7 +73,7 @@ fn simulate(
     jobs: usize,
     servers: &crate::run::servers::RealServers,
 ) -> Result<(Vec<Trial>, Option<String>), CalibrationError> {
-    let drill = Drill::parse(&drill_text(cell)).and_then(|it| it.servers(servers.clone()));
+    let drill = Drill::parse(drill_text(cell)).and_then(|it| it.servers(servers.clone()));
     let drill = drill.map_err(|errors| CalibrationError::Drill {
         cell: cell.name.clone(),
         errors,

@@ -151,6 +151,8 @@ impl Identity {
             ProblemKind::Hung
             | ProblemKind::NeverWorked
             | ProblemKind::Stopped
+            | ProblemKind::Slow
+            | ProblemKind::TooRare
             | ProblemKind::GaveUp
             | ProblemKind::Repeated
             | ProblemKind::Late
@@ -158,8 +160,8 @@ impl Identity {
         };
         Self::Program {
             name: name.to_owned(),
-            // Whether a fault hits the very first command is a matter of chance.
-            kind: if problem.kind == ProblemKind::NeverWorked {
+            // Whether a fault hits the very first command, or all workers, is a matter of chance.
+            kind: if matches!(problem.kind, ProblemKind::NeverWorked | ProblemKind::Slow) {
                 ProblemKind::Stopped
             } else {
                 problem.kind

@@ -306,7 +306,7 @@ fn a_rare_race_is_blamed_on_the_fix_that_changes_the_run_last() {
     let case = Hunt::new(Engine::ALL)
         .in_servers(Servers::Released)
         .case(seed);
-    let drill = crate::Drill::parse(&case.text()).unwrap().seed(seed);
+    let drill = crate::Drill::parse(case.text()).unwrap().seed(seed);
     let summary = drill.simulate(&|_| {}).unwrap().summary;
     let words = &summary.runs[0].violations[0].words;
     assert!(

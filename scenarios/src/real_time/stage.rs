@@ -10,7 +10,6 @@ use std::io::{self, Read};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use litemap::LiteMap;
@@ -19,7 +18,7 @@ use redrill_sim::live::{Controls, Pace, Setup};
 use redrill_sim::plan::Plan;
 use redrill_sim::program::variables;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::trace::{ClientNumber, Event, Phase};
+use redrill_sim::trace::{Event, Phase};
 use tokio::sync::watch;
 
 use super::clock::{Clock, Rehearsal, time_to_form_us};
@@ -42,7 +41,6 @@ pub(crate) struct Stage {
     pub(crate) placement: Placement,
     /// By the index of their client.
     stand_ins: LiteMap<usize, Arc<StandIn>>,
-    company: Arc<Company>,
     /// Dropping it closes the ports.
     addresses: watch::Sender<NodeAddresses>,
     clock: RefCell<Clock>,
@@ -124,6 +122,7 @@ impl Stage {
                     reason,
                     variables,
                     gateway,
+                    scenario.workload.clients[client].program.is_endless,
                     Arc::clone(&company),
                 )),
             );
@@ -137,7 +136,6 @@ impl Stage {
             scenario,
             placement,
             stand_ins,
-            company,
             addresses,
             clock: Clock::new(1.0, rehearsal).into(),
             records_seen: Cell::new(0),
@@ -154,11 +152,7 @@ impl Stage {
         let programs: Vec<_> = own.chain(setup.programs.iter().cloned()).collect();
         let stage = Rc::clone(self);
         let pace: Pace = Rc::new(move |controls| stage.tick(controls));
-        let begin = |drawn_ms| {
-            self.records_seen.set(0);
-            self.company.runs.fetch_add(1, Ordering::Relaxed);
-            self.clock.borrow_mut().epoch_ms(drawn_ms)
-        };
+        let begin = |drawn_ms| self.clock.borrow_mut().epoch_ms(drawn_ms);
         run(&Setup {
             programs: &programs,
             move_epoch: Some(&begin),
@@ -178,21 +172,13 @@ impl Stage {
     }
 
     /// What limits the result, beside the [`Reason`]. The sentences are the same for all seeds.
-    pub(crate) fn notes(&self, endless: &[ClientNumber]) -> Vec<String> {
-        let is_endless = |client| endless.iter().any(|own| usize::from(*own) == client);
-        let cut_short = self
-            .stand_ins
-            .iter()
-            .filter(|(client, stand_in)| stand_in.was_cut_short() && !is_endless(**client));
-        let notes = cut_short.map(|(client, _)| {
-            format!(
-                "{} still ran when the drill was over, so its own checks gave no verdict.",
-                self.scenario.workload.clients[*client].name
-            )
-        });
+    pub(crate) fn notes(&self) -> Vec<String> {
         let late = "The simulation fell behind the clock, so your timeouts may have ended early. Optimize redrill in your profile, or lower .jobs(...).";
-        notes
-            .chain(self.clock.borrow().was_late().then(|| late.to_owned()))
+        self.clock
+            .borrow()
+            .was_late()
+            .then(|| late.to_owned())
+            .into_iter()
             .collect()
     }
 

@@ -1,11 +1,11 @@
 //! A simulated client that starts a function outside of the simulation, proxies its connections, and returns its result.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use redrill_hooks::signals::{SIGCONT, SIGSTOP};
 use redrill_sim::program::{ClusterAccess, Program};
-use redrill_sim::run::WITHOUT_FAULTS;
+use redrill_sim::run::ENDLESS;
 use redrill_sim::trace::ProcessChange;
 
 use super::gateway::Gateway;
@@ -19,21 +19,17 @@ pub(super) struct StandIn {
     variables: Variables,
     gateway: Gateway,
     started: Mutex<Option<Started>>,
-    was_cut_short: AtomicBool,
-    /// What it has handed over in the run with faults.
+    is_endless: bool,
+    /// What it has handed over.
     value: Mutex<Option<String>>,
-    /// Whether [`Company::asking`] counts it.
-    asks_for_end: AtomicBool,
     company: Arc<Company>,
 }
 
 /// What the functions of one seed share.
 #[derive(Default)]
 pub(super) struct Company {
-    /// The runs that have begun. All but the first are without faults.
-    pub(super) runs: AtomicUsize,
-    /// The running functions that ask for the end. They may check their data through the others, so these go on until then.
-    asking: AtomicUsize,
+    /// The running functions that are not endless. They may check their data through the others, so these go on until then.
+    finite: AtomicUsize,
 }
 
 /// A step kills a program by dropping its future.
@@ -46,11 +42,11 @@ impl Drop for KillOnDrop<'_> {
             .started()
             .take()
             .and_then(|started| started.value());
-        if value.is_some() && !stand_in.is_without_faults() {
+        if value.is_some() {
             *locked(&stand_in.value) = value;
         }
-        if stand_in.asks_for_end.swap(false, Ordering::Relaxed) {
-            stand_in.company.asking.fetch_sub(1, Ordering::Relaxed);
+        if !stand_in.is_endless {
+            stand_in.company.finite.fetch_sub(1, Ordering::Relaxed);
         }
     }
 }
@@ -61,6 +57,7 @@ impl StandIn {
         reason: Reason,
         variables: Variables,
         gateway: Gateway,
+        is_endless: bool,
         company: Arc<Company>,
     ) -> Self {
         Self {
@@ -69,9 +66,8 @@ impl StandIn {
             variables,
             gateway,
             started: Mutex::new(None),
-            was_cut_short: AtomicBool::new(false),
+            is_endless,
             value: Mutex::new(None),
-            asks_for_end: AtomicBool::new(false),
             company,
         }
     }
@@ -84,25 +80,13 @@ impl StandIn {
         self.started().is_some()
     }
 
-    pub(super) fn was_cut_short(&self) -> bool {
-        self.was_cut_short.load(Ordering::Relaxed)
-    }
-
     pub(super) fn value(&self) -> Option<String> {
         locked(&self.value).clone()
     }
 
-    fn is_without_faults(&self) -> bool {
-        self.company.runs.load(Ordering::Relaxed) > 1
-    }
-
     /// Whether it is its turn when the drill is over.
-    fn may_end(&self, started: &Started) -> bool {
-        let asks = started.asks_for_end();
-        if asks && !self.asks_for_end.swap(true, Ordering::Relaxed) {
-            self.company.asking.fetch_add(1, Ordering::Relaxed);
-        }
-        asks || self.company.asking.load(Ordering::Relaxed) == 0
+    fn may_end(&self) -> bool {
+        !self.is_endless || self.company.finite.load(Ordering::Relaxed) == 0
     }
 
     /// Its future does not notice a pause.
@@ -125,28 +109,24 @@ impl StandIn {
             Started::process
         };
         let mut variables = self.variables.clone();
-        variables.extend(
-            self.is_without_faults()
-                .then(|| (WITHOUT_FAULTS, "1".into())),
-        );
+        variables.extend(self.is_endless.then(|| (ENDLESS, "1".into())));
         let started = start(&self.function, &variables)
             .map_err(|error| format!("it cannot be started: {error}"))?;
         *self.started() = Some(started);
+        self.company
+            .finite
+            .fetch_add(usize::from(!self.is_endless), Ordering::Relaxed);
         let _kill = KillOnDrop(&self);
         let mut end = None;
         let has_ended = || {
-            end = self
-                .started()
-                .as_mut()
-                .and_then(|started| started.poll(self.may_end(started) && cluster.is_over()));
+            end = self.started().as_mut().and_then(|started| {
+                started.poll(self.may_end() && cluster.is_over(), self.is_endless)
+            });
             end.is_some()
         };
         self.gateway.carry_until(has_ended).await;
-        self.was_cut_short
-            .fetch_or(matches!(end, Some(End::CutShort)), Ordering::Relaxed);
         match end {
-            Some(End::Returned(Some(error))) => Err(error),
-            Some(End::Returned(None) | End::CutShort) => Ok(()),
+            Some(End(error)) => error.map_or(Ok(()), Err),
             None => Err("the real ports of the nodes were closed".to_owned()),
         }
     }

@@ -23,12 +23,8 @@ const OUTPUT_ENDS_WITHIN: Duration = Duration::from_secs(5);
 
 pub(super) type Variables = Vec<(&'static str, OsString)>;
 
-pub(super) enum End {
-    /// With its error.
-    Returned(Option<String>),
-    /// It did not ask whether the drill is over, and we have ended or left it.
-    CutShort,
-}
+/// With its error.
+pub(super) struct End(pub(super) Option<String>);
 
 /// Dropping it kills a process. Nothing can pause or kill a thread.
 pub(super) enum Started {
@@ -93,11 +89,6 @@ impl Started {
         }
     }
 
-    /// Whether it ends by itself when it is told that the drill is over. We leave other threads running anyway.
-    pub(super) fn asks_for_end(&self) -> bool {
-        matches!(self, Self::Process { messages, .. } if locked(messages).asks_for_end)
-    }
-
     /// The last one that it has handed over.
     pub(super) fn value(&self) -> Option<String> {
         match self {
@@ -107,15 +98,19 @@ impl Started {
     }
 
     /// Tells it whether the drill is over. `None` while it runs.
-    pub(super) fn poll(&mut self, is_over: bool) -> Option<End> {
+    pub(super) fn poll(&mut self, is_over: bool, is_endless: bool) -> Option<End> {
         match self {
             Self::Thread { cluster, error } => {
-                let is_left = is_over && !cluster.end();
+                if is_over {
+                    cluster.end();
+                }
+                // Nothing can end a thread, so we leave it running.
+                let is_left = is_over && is_endless;
                 error
                     .try_recv()
                     .ok()
-                    .map(End::Returned)
-                    .or(is_left.then_some(End::CutShort))
+                    .map(End)
+                    .or(is_left.then_some(End(None)))
             }
             Self::Process {
                 child,
@@ -129,11 +124,12 @@ impl Started {
                 let status = child.try_wait().ok()??;
                 signals::send(child, SIGKILL);
                 let output = output.recv_timeout(OUTPUT_ENDS_WITHIN).unwrap_or_default();
-                Some(if is_over && status.signal() == Some(SIGTERM) {
-                    End::CutShort
+                let was_told = is_over && is_endless && status.signal() == Some(SIGTERM);
+                Some(End(if was_told {
+                    None
                 } else {
-                    End::Returned(failure(status, output))
-                })
+                    failure(status, output)
+                }))
             }
         }
     }

@@ -215,7 +215,8 @@ impl SteeredCluster<'_> {
     #[must_use]
     #[track_caller]
     #[allow(clippy::panic, reason = "a script fails by panicking")]
-    pub fn master_of(&self, key: &str) -> String {
+    pub fn master_of(&self, key: impl AsRef<str>) -> String {
+        let key = key.as_ref();
         let (session, slot) = (self.session(), key_slot(key.as_bytes()));
         let Some(owner) = session.controls.roles().owner(slot) else {
             panic!("no node claims slot {slot}, which has the key {key:?}");
@@ -235,7 +236,8 @@ impl SteeredCluster<'_> {
     /// If the cluster has no node with this name.
     #[must_use]
     #[track_caller]
-    pub fn replicas_of(&self, name: &str) -> Vec<String> {
+    pub fn replicas_of(&self, name: impl AsRef<str>) -> Vec<String> {
+        let name = name.as_ref();
         let session = self.session();
         let id = session.controls.roles().id(number_of(&session.names, name));
         let replicates = |node: &NodeNumber| {
@@ -261,9 +263,9 @@ impl SteeredCluster<'_> {
     /// If the cluster has no node with this name.
     #[must_use]
     #[track_caller]
-    pub fn node(&self, name: &str) -> NodeView {
+    pub fn node(&self, name: impl AsRef<str>) -> NodeView {
         let mut session = self.session();
-        let number = number_of(&session.names, name);
+        let number = number_of(&session.names, name.as_ref());
         NodeView::of(&mut session, number)
     }
 

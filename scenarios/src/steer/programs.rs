@@ -22,7 +22,8 @@ impl SteeredCluster<'_> {
     /// # Errors
     /// If the drill has no such program, or if it still runs after five minutes.
     #[track_caller]
-    pub fn wait_for_program(&self, name: &str) -> Result<(), ScriptError> {
+    pub fn wait_for_program(&self, name: impl AsRef<str>) -> Result<(), ScriptError> {
+        let name = name.as_ref();
         let programs = self.steered().programs();
         let Some((client, _)) = programs.iter().find(|(_, own)| own == name) else {
             return Err(ScriptError::new(

@@ -20,8 +20,10 @@ use redrill_node::Reply as Sent;
 pub enum Reply {
     Nil,
     Integer(i64),
-    /// A simple or a bulk string. Bytes that are not UTF-8 are replaced.
+    /// A simple or a bulk string.
     Text(String),
+    /// A bulk string that is not UTF-8.
+    Bytes(Vec<u8>),
     /// A map has its keys and values in turn.
     Array(Vec<Reply>),
     /// An error within an array, as in the reply to a script.
@@ -40,6 +42,16 @@ impl Reply {
             Some(text)
         } else {
             None
+        }
+    }
+
+    /// Also for a text.
+    #[must_use]
+    pub fn as_bytes(&self) -> Option<&[u8]> {
+        if let Self::Bytes(bytes) = self {
+            Some(bytes)
+        } else {
+            self.as_str().map(str::as_bytes)
         }
     }
 
@@ -63,7 +75,10 @@ impl Reply {
     }
 
     pub(super) fn of(sent: Sent) -> Self {
-        let text = |bytes: &[u8]| Self::Text(String::from_utf8_lossy(bytes).into_owned());
+        let text = |bytes: &[u8]| {
+            String::from_utf8(bytes.to_vec())
+                .map_or_else(|binary| Self::Bytes(binary.into_bytes()), Self::Text)
+        };
         match sent {
             Sent::Nil | Sent::NilArray => Self::Nil,
             Sent::Integer(number) => Self::Integer(number),
@@ -91,6 +106,7 @@ impl fmt::Display for Reply {
             Self::Nil => Ok(()),
             Self::Integer(number) => write!(formatter, "{number}"),
             Self::Text(text) | Self::Error(text) => formatter.write_str(text),
+            Self::Bytes(bytes) => write!(formatter, "{}", bytes.escape_ascii()),
             Self::Array(items) => {
                 let lines: Vec<String> = items.iter().map(Self::to_string).collect();
                 formatter.write_str(&lines.join("\n"))

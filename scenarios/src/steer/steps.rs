@@ -37,8 +37,8 @@ impl<'a> SteeredCluster<'a> {
     /// # Errors
     /// As [`Self::step`].
     #[track_caller]
-    pub fn crash(&self, target: &str) -> Result<StartedStep<'_, 'a>, ScriptError> {
-        self.step(format!("crash = {}", Value::from(target)))
+    pub fn crash(&self, target: impl AsRef<str>) -> Result<StartedStep<'_, 'a>, ScriptError> {
+        self.step(format!("crash = {}", Value::from(target.as_ref())))
     }
 
     /// Cuts the links between some hosts and all others. [`Self::command`] still reaches them.
@@ -54,8 +54,8 @@ impl<'a> SteeredCluster<'a> {
     /// # Errors
     /// As [`Self::step`].
     #[track_caller]
-    pub fn cut(&self, target: &str) -> Result<StartedStep<'_, 'a>, ScriptError> {
-        self.step(format!("cut = {}", Value::from(target)))
+    pub fn cut(&self, target: impl AsRef<str>) -> Result<StartedStep<'_, 'a>, ScriptError> {
+        self.step(format!("cut = {}", Value::from(target.as_ref())))
     }
 
     /// Pauses processes with `SIGSTOP`, until [`StartedStep::heal`].
@@ -72,8 +72,8 @@ impl<'a> SteeredCluster<'a> {
     /// # Errors
     /// As [`Self::step`].
     #[track_caller]
-    pub fn stall(&self, target: &str) -> Result<StartedStep<'_, 'a>, ScriptError> {
-        self.step(format!("stall = {}", Value::from(target)))
+    pub fn stall(&self, target: impl AsRef<str>) -> Result<StartedStep<'_, 'a>, ScriptError> {
+        self.step(format!("stall = {}", Value::from(target.as_ref())))
     }
 
     /// Runs any step of the drill language: the content of a `[[step]]` table, or a [`NewStep`](crate::NewStep).
@@ -133,7 +133,13 @@ impl<'a> SteeredCluster<'a> {
     /// # Panics
     /// If the cluster has no node with this name.
     #[track_caller]
-    pub fn command(&self, node: &str, command: &str) -> Result<Reply, ScriptError> {
+    pub fn command(
+        &self,
+        node: impl AsRef<str>,
+        command: impl AsRef<str>,
+    ) -> Result<Reply, ScriptError> {
+        let command = command.as_ref();
+        let node = node.as_ref();
         number_of(&self.session().names, node);
         let shown = shown_command(command);
         if needs_other_commands(command) {

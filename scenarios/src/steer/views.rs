@@ -208,8 +208,8 @@ impl NodeView {
     /// If the cluster has no node with this name.
     #[must_use]
     #[track_caller]
-    pub fn view_of(&self, name: &str) -> PeerView {
-        self.peer(number_of(&self.names, name))
+    pub fn view_of(&self, name: impl AsRef<str>) -> PeerView {
+        self.peer(number_of(&self.names, name.as_ref()))
     }
 
     fn myself(&self) -> PeerView {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 /// The tables that some test reads.
-const PARTS: [&str; 15] = [
+const PARTS: [&str; 16] = [
     "agreement",
     "agreement-real",
     "audit",
@@ -15,6 +15,7 @@ const PARTS: [&str; 15] = [
     "incidents",
     "plans",
     "plans-real",
+    "programs",
     "ranges",
     "remedies",
     "repairs",

@@ -95,7 +95,7 @@ fn below(path: &str, key: &str) -> String {
 fn keywords(drill: &str, setting: &str) -> Vec<String> {
     let error = Drill::parse(drill)
         .unwrap()
-        .set(&format!("{setting}=qqqq"))
+        .set(format!("{setting}=qqqq"))
         .err();
     let errors = error.iter().flat_map(|error| &error.errors);
     let mut unknown = errors.filter(|error| error.message().starts_with("unknown value"));

@@ -80,6 +80,7 @@ pub(crate) fn scenario(text: &str, servers: Option<&RealServers>) -> Scenario {
         sticky: false,
         is_program: false,
         must_work: false,
+        program: Default::default(),
     });
     scenario.workload = Workload {
         clients: clients.collect(),

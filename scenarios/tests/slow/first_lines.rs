@@ -100,7 +100,7 @@ fn a_replica_that_copies_its_emptied_master_is_named_and_the_shard_gets_a_repair
 #[test]
 fn an_expectation_is_proposed_only_if_the_cluster_recovers() {
     let proposes = |step: &str| {
-        let outcome = Drill::parse(&drill(&[step])).unwrap().run().unwrap();
+        let outcome = Drill::parse(drill(&[step])).unwrap().run().unwrap();
         let mut failures = outcome.summary.failures.iter();
         failures.any(|failure| failure.words.contains("add `expect"))
     };
@@ -557,7 +557,7 @@ fn two_firewall_rules_together_cut_a_master_off() {
         r#"at = "6s"; block = { from = "m1", to = "all" }; port = "bus"; for = "15s""#,
     ];
     assert_says(&drill(&steps), true, &["r1 replaced m1."]);
-    let outcome = Drill::parse(&drill(&steps)).unwrap().run().unwrap();
+    let outcome = Drill::parse(drill(&steps)).unwrap().run().unwrap();
     assert_eq!(outcome.summary.measures()[0].failovers[0].step, Some(1));
 }
 

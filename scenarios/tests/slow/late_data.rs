@@ -29,7 +29,7 @@ for = "20s"
 fn a_hanging_master_keeps_what_did_not_fit_into_its_send_buffer() {
     for engine in ["redis-7.0", "valkey-9.1"] {
         let drill = Drill::parse(DRILL).unwrap();
-        let drill = drill.set(&format!("engine={engine}")).unwrap();
+        let drill = drill.set(format!("engine={engine}")).unwrap();
         let outcome = drill.seeds(0..10).run().unwrap();
         let lost = outcome.summary.quantiles["lost_acked_writes"];
         // The master has acknowledged 840 writes since the cut.

@@ -20,7 +20,7 @@ fn a_lower_node_timeout_gives_a_faster_failover() {
     let median = |timeout: &str| {
         let drill = Drill::from_file(&kill).unwrap();
         let drill = drill
-            .set(&format!("config.cluster-node-timeout={timeout}"))
+            .set(format!("config.cluster-node-timeout={timeout}"))
             .unwrap();
         let outcome = drill.seeds(0..6).run().unwrap();
         outcome.assert_valid().summary.quantiles["write_gap_ms"].p50
@@ -88,7 +88,7 @@ fn passes_with_later_engines(path: &Path) {
     for (seed, engine) in (0_u64..).zip(later).filter(|it| is_taken(it.0)) {
         let engine = engine.name();
         let drill = Drill::from_file(path).unwrap();
-        let drill = drill.set(&format!("engine={engine}")).unwrap();
+        let drill = drill.set(format!("engine={engine}")).unwrap();
         let outcome = drill.seeds(seed..seed + 1).run().unwrap();
         let failures = &outcome.summary.failures;
         // In Valkey 9.1, some failovers wait for the retry time (docs/reference/engines.md).
@@ -163,8 +163,8 @@ fn the_lagging_replica_is_not_promoted() {
 fn reshard(engine: &str, loses: &str) -> Drill {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("drills/reshard-loses-a-master.toml");
     let drill = Drill::from_file(&path).unwrap();
-    let drill = drill.set(&format!("engine={engine}")).unwrap();
-    drill.set(&format!("step.2.crash={loses}")).unwrap()
+    let drill = drill.set(format!("engine={engine}")).unwrap();
+    drill.set(format!("step.2.crash={loses}")).unwrap()
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn in_redis_7_an_importing_target_sees_no_owner_if_the_source_fails() {
 fn short(text: &str) -> Drill {
     let start = "duration = '9s'\nconfig.cluster-node-timeout = 1000\ncluster.zones = ['a', 'b']\n\
                  [workload]\nclients = { count = 1, rate = '20/s' }";
-    Drill::parse(&format!("{start}\n{text}")).unwrap()
+    Drill::parse(format!("{start}\n{text}")).unwrap()
 }
 
 /// What the event log says about each fault that began.

@@ -41,7 +41,7 @@ fn ranges(found: &Breaks) -> Vec<Missed> {
 fn failovers_by_command(step: &str, found: &Breaks, value: &str) -> usize {
     let mut points = found.data.trials.lines[0].points.iter();
     let command = &points.find(|point| point.value == value).unwrap().command;
-    let mut drill = Drill::parse(&format!("{CLUSTER}{step}")).unwrap();
+    let mut drill = Drill::parse(format!("{CLUSTER}{step}")).unwrap();
     let (command, _limits) = command.split_once(" --expect ").unwrap();
     // The duration comes last, but a late step needs it first.
     for change in command.rsplit(" --set ").filter(|part| part.contains('=')) {

@@ -12,7 +12,7 @@ const SPLIT: &str = "step = [{ at = '2s', partition = [['m1', 'c1'], 'rest'], fo
 fn drill(keys: &str) -> Drill {
     let start =
         "duration = '14s'\nconfig.cluster-node-timeout = 3000\nworkload.clients.rate = '30/s'";
-    Drill::parse(&format!("{start}\n{keys}")).unwrap()
+    Drill::parse(format!("{start}\n{keys}")).unwrap()
 }
 
 fn told(drill: &Drill) -> String {
@@ -177,7 +177,7 @@ fn the_expectation_that_a_failure_suggests_lets_the_drill_pass() {
     for expect in suggested {
         drill
             .clone()
-            .set(&format!("step.1.expect={expect}"))
+            .set(format!("step.1.expect={expect}"))
             .unwrap()
             .simulate(&|_| ())
             .unwrap()
@@ -372,7 +372,7 @@ fn a_remedy_is_the_first_answer_of_an_operator_and_holds_beyond_its_drill() {
         ),
     ] {
         let duration = if keys.contains("partition") { 14 } else { 22 };
-        let drill = drill(keys).set(&format!("duration={duration}s")).unwrap();
+        let drill = drill(keys).set(format!("duration={duration}s")).unwrap();
         let found = drill.what_helps().unwrap();
         assert!(titles(&found).concat().contains(advised), "{found}");
         let names_restart = one_line(&found).contains("restarted after 7 s is no longer replaced");

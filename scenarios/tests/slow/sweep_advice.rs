@@ -238,7 +238,7 @@ fn a_sweep_meets_a_limit_for_the_longest_gap_only_if_its_runs_do() {
             for limit in [150, 250, 400, 900].map(|ms| format!("max < {ms}ms")) {
                 let objective = format!("{measure} {limit}");
                 let swept = swept_drill(&stall(lasts), "config.hz=10,20", &[&objective]);
-                let drill = Drill::parse(&format!("expect.{measure} = '{limit}'{}", stall(lasts)));
+                let drill = Drill::parse(format!("expect.{measure} = '{limit}'{}", stall(lasts)));
                 let passed = drill.unwrap().seeds(0..4).run().unwrap().passed();
                 let is_met = swept.advice.judgement(0) == Some(Judgement::Met);
                 assert_eq!(is_met, passed, "{objective} with a stall of {lasts}");

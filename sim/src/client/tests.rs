@@ -95,6 +95,7 @@ fn spec() -> ClientSpec {
         sticky: false,
         is_program: false,
         must_work: false,
+        program: Default::default(),
     }
 }
 

@@ -137,6 +137,8 @@ pub struct Director<'a> {
     /// Whether the load only continues for the sake of programs.
     is_exam_over: bool,
     next_program_look_us: u64,
+    pub(crate) baseline: Option<std::sync::Arc<crate::judge::programs::Baseline>>,
+    overtime: programs::Overtime,
     audit: Audit,
     not_formed: Option<String>,
     /// See [`crate::log::trace::Header::not_simulated`].
@@ -257,6 +259,8 @@ impl<'a> Director<'a> {
             is_examined: scenario.has_exam,
             is_exam_over: false,
             next_program_look_us: 0,
+            baseline: None,
+            overtime: programs::Overtime::NotBegun,
             audit: Audit::Stopping,
             not_formed: None,
             not_simulated: Vec::new(),
@@ -374,7 +378,10 @@ impl Director<'_> {
         match self.phase {
             Phase::Form => self.form(now_us, world),
             Phase::Disturb => {
-                if now_us >= self.phase_ends_us() && !self.begin_repair(now_us, false, world) {
+                if now_us >= self.phase_ends_us()
+                    && !self.begin_repair(now_us, false, world)
+                    && !self.extend_for_programs(now_us, world)
+                {
                     self.heal(now_us, world);
                 }
             }

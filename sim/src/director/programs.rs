@@ -1,11 +1,11 @@
 //! The programs of users as processes that steps pause, end and start. They share the rules of nodes (`processes.rs`), by the
 //! numbers of their hosts.
 
-use std::cell::LazyCell;
+use redrill_node::SLOT_COUNT;
 
 use super::{Director, Due};
 use crate::director::world::World;
-use crate::judge::programs::{Life, Patterns, Routes, Standing};
+use crate::judge::programs::{Life, Progress, Routes, Standing};
 use crate::log::trace::{ClientNumber, Event, Phase, ProcessChange};
 use crate::machine::network::HostNumber;
 use crate::scenario::CrashKind;
@@ -15,6 +15,15 @@ const GRACE_US: u64 = 30_000_000;
 
 /// Each look at a program reads the whole log, so we look less often than at the nodes.
 const LOOK_EVERY_US: u64 = 500_000;
+
+/// The time after the drill's duration in which dead nodes stay down.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Overtime {
+    NotBegun,
+    Until(u64),
+    /// It has passed in vain, so no later wait can change the result.
+    Expired,
+}
 
 impl<'a> Director<'a> {
     /// The name of the program whose attempt this is.
@@ -83,26 +92,101 @@ impl<'a> Director<'a> {
     /// Whether the load should go on, although the cluster is healthy. A program needs its own time to recover: its library
     /// sleeps between retries, and so does TCP.
     pub(super) fn waits_for_programs(&mut self, now_us: u64) -> bool {
-        if now_us >= self.phase_until_us {
+        if now_us >= self.phase_until_us || self.overtime == Overtime::Expired {
             return false;
         }
         if now_us < self.next_program_look_us {
             return true;
         }
-        let recorder = self.recorder.borrow();
-        let patterns = LazyCell::new(|| Patterns::learn(recorder.records_from(0)));
-        let is_failing = |client: ClientNumber| {
-            let routes = Routes::new(self.scenario.cluster.nodes.iter().map(|it| &it.slots));
-            let standing =
-                Standing::of(recorder.records_from(0), &routes, &patterns, client, now_us);
-            let start = Due::Start(self.hosts.client(client));
-            standing.may_recover() || self.due.iter().any(|it| it.1 == start)
-        };
-        let mut clients = (0..).zip(&self.scenario.workload.clients);
-        let waits = clients.any(|(client, spec)| spec.must_work && is_failing(client));
+        let is_starting = |(_, due): &(u64, Due)| matches!(due, Due::Start(host) if self.program_at(*host).is_some());
+        let waits = self.due.iter().any(is_starting) || self.look_at_programs(now_us).may_recover;
         if waits {
             self.next_program_look_us = now_us + LOOK_EVERY_US;
         }
         waits
     }
+
+    /// Lets the drill go on while only its programs have not recovered. The return of a dead master would rescue code that
+    /// never finds the new one. Returns whether it goes on.
+    pub(super) fn extend_for_programs(&mut self, now_us: u64, world: &dyn World) -> bool {
+        if self.baseline.is_none() || self.is_repairing || !self.serves_without_dead_nodes(world) {
+            return false;
+        }
+        let look = self.look_at_programs(now_us);
+        if !look.may_recover || look.is_refused {
+            return false;
+        }
+        if self.overtime == Overtime::NotBegun {
+            self.overtime = Overtime::Until(look.troubled_us + self.scenario.converge_within_us);
+            self.stop_us = self
+                .stop_us
+                .saturating_add(self.scenario.converge_within_us);
+        }
+        if matches!(self.overtime, Overtime::Until(until_us) if now_us < until_us) {
+            self.phase_until_us = now_us + LOOK_EVERY_US;
+            return true;
+        }
+        self.overtime = Overtime::Expired;
+        self.record(now_us, Event::ProgramsOverdue);
+        false
+    }
+
+    /// Whether some nodes would return only because the drill ends, nothing else is left of its faults or steps, and all
+    /// slots have a master.
+    fn serves_without_dead_nodes(&self, world: &dyn World) -> bool {
+        let would_return = |node| !world.runs(node) && !self.gone.contains(&node);
+        let has_stopped_node = |source| {
+            self.stopped_by
+                .iter()
+                .any(|(host, by)| *host < self.hosts.nodes && by.contains(source))
+        };
+        let is_quiet = self.due.is_empty()
+            && self.triggers.is_empty()
+            && self.scenario.weather.is_calm()
+            && self.active.keys().all(has_stopped_node);
+        if !is_quiet || !(0..self.hosts.nodes).any(would_return) {
+            return false;
+        }
+        let state = self.state(world);
+        let ranges = state
+            .running()
+            .filter(|(_, node)| node.state_ok)
+            .flat_map(|(_, node)| &node.slots);
+        ranges
+            .map(|range| usize::from(range.last - range.first) + 1)
+            .sum::<usize>()
+            == SLOT_COUNT
+    }
+
+    fn look_at_programs(&self, now_us: u64) -> Look {
+        let recorder = self.recorder.borrow();
+        let records = recorder.records_from(0);
+        let routes = Routes::new(self.scenario.cluster.nodes.iter().map(|node| &node.slots));
+        let programs = (0..)
+            .zip(&self.scenario.workload.clients)
+            .filter(|(_, spec)| spec.must_work);
+        let standings: Vec<_> = programs
+            .map(|(client, _)| Standing::of(records, &routes, client, now_us))
+            .collect();
+        let is_open =
+            |baseline| Progress::of(records, self.scenario, baseline, &routes, now_us).is_open();
+        Look {
+            may_recover: standings.iter().any(Standing::may_recover)
+                || self.baseline.as_deref().is_some_and(is_open),
+            is_refused: standings.iter().any(Standing::is_refused),
+            troubled_us: standings
+                .iter()
+                .map(Standing::troubled_us)
+                .max()
+                .unwrap_or(now_us),
+        }
+    }
+}
+
+/// Whether any program is in such a state.
+struct Look {
+    may_recover: bool,
+    is_refused: bool,
+    /// The latest of [`Standing::troubled_us`].
+    troubled_us: u64,
 }

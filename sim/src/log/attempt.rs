@@ -21,7 +21,7 @@ pub struct Attempt {
     /// The beginning of its first key, as text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Box<str>>,
-    /// What else tells commands apart: a consumer group, a function, the beginning of a script's SHA-1, or a channel up to its id.
+    /// What else tells commands apart: a consumer group, a function, the `INCR` of `ZADD`, the beginning of a script's SHA-1, or a channel up to its id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub qualifier: Option<Box<str>>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,7 +32,7 @@ pub struct Attempt {
     /// The time to live that it gives to its key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_ms: Option<u64>,
-    /// Whether it can wait for any length of time, as `BLPOP` does.
+    /// Whether it can wait for any length of time, as `BLPOP` and a subscription do.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_block: bool,
     pub end: End,
@@ -41,25 +41,16 @@ pub struct Attempt {
     /// The code of an error, or `nil`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply: Option<Box<str>>,
-    /// Only for the last command of its kind, and only if the run was compared with one without faults.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub without_faults: Option<WithoutFaults>,
-    /// Only for the first failure of a program: a kind of command that it sent once at most, but keeps sending without faults.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub prevented: Option<Box<str>>,
+    /// Whether the baseline shows that the program need not send such a command to this shard again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_last_needed: bool,
 }
 
-/// What a run without faults shows about a kind of command that has stopped.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum WithoutFaults {
-    GoesOn,
-    Ends,
-    /// It goes on, but so rarely that chance can explain the difference.
-    TooRare,
-    /// With faults, other keys or another program have taken its place.
-    Replaced,
-}
+/// The `command` of a message that a subscriber has received.
+pub const MESSAGE: &str = "MESSAGE";
+
+/// These errors say that a node lacks what the program has set up, as a replica does after a failover.
+const LACKS_SETUP: [&str; 4] = ["NOSCRIPT", "NOGROUP", "NOPERM", "WRONGPASS"];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -68,6 +59,8 @@ pub enum Purpose {
     /// What libraries send by themselves, such as `AUTH`, `PING` and `CLUSTER SLOTS`.
     Upkeep,
     Work,
+    /// Of Pub/Sub. The program has received it, and not sent it.
+    Message,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -86,7 +79,7 @@ pub enum End {
     Disconnected,
     /// Of a connect.
     Refused,
-    /// We cannot read the connection from here on, for example after `SUBSCRIBE`.
+    /// We cannot read the connection from here on, for example after `MONITOR`.
     Unread,
 }
 
@@ -119,8 +112,7 @@ impl Attempt {
             end: End::Open,
             ended_us: None,
             reply: None,
-            without_faults: None,
-            prevented: None,
+            is_last_needed: false,
         }
     }
 
@@ -152,7 +144,7 @@ impl Attempt {
     pub fn line(&self, program: &str) -> Option<String> {
         let ([writes, reads, sends], command) = (VERBS, &self.command);
         match (self.purpose, &self.key, self.write) {
-            (Purpose::Connect, ..) => None,
+            (Purpose::Connect | Purpose::Message, ..) => None,
             (_, Some(key), Some(_)) => Some(format!("{program} {writes} {key} with {command}")),
             (_, Some(key), None) => Some(format!("{program} {reads} {key} with {command}")),
             (_, None, _) => Some(format!("{program} {sends} {command}")),
@@ -166,12 +158,27 @@ impl Attempt {
             || self.end == End::TimedOut && !self.may_block
     }
 
-    /// Whether the run without faults shows that the program has no more such commands to send.
-    pub(crate) const fn is_last_needed(&self) -> bool {
-        matches!(
-            self.without_faults,
-            Some(WithoutFaults::Ends | WithoutFaults::Replaced)
-        )
+    /// Whether it is what the program is there for.
+    #[must_use]
+    pub const fn is_progress(&self) -> bool {
+        matches!(self.purpose, Purpose::Work | Purpose::Message)
+    }
+
+    /// When it was served. An error such as `WRONGTYPE` is an answer, but a `SET NX` that is refused is no success.
+    pub(crate) fn success_us(&self) -> Option<u64> {
+        let is_refused = &*self.command == "SET" && self.reply.as_deref() == Some("nil");
+        let is_served = matches!(self.end, End::Succeeded | End::Rejected);
+        (is_served && !is_refused && !self.lacks_setup()).then_some(self.ended_us?)
+    }
+
+    pub(crate) fn lacks_setup(&self) -> bool {
+        self.reply
+            .as_deref()
+            .is_some_and(|code| LACKS_SETUP.contains(&code))
+    }
+
+    pub(crate) fn is_redirected(&self) -> bool {
+        self.end == End::Redirected
     }
 
     /// The log has no operation for a failed connect, because the program never sent its command.
@@ -220,6 +227,37 @@ pub struct Silence {
     pub is_write: bool,
     pub from_us: u64,
     pub to_us: u64,
-    /// Whether it also pauses for so long without faults.
-    pub is_usual: bool,
+}
+
+/// An unusually long time in which one kind of command had no success.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Gap {
+    pub client: ClientNumber,
+    /// Such as `RPOP mail`.
+    pub kind: Box<str>,
+    /// That of its last command.
+    pub slot: Option<u16>,
+    pub is_write: bool,
+    pub from_us: u64,
+    pub to_us: u64,
+}
+
+/// A kind of command that a program keeps sending without faults, and that is not back at its usual rate.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Shortfall {
+    pub client: ClientNumber,
+    /// As in a [`Gap`].
+    pub kind: Box<str>,
+    /// If it is only about the slots of this first master.
+    pub shard: Option<NodeNumber>,
+    /// Otherwise it is too rare, and chance can explain the difference.
+    pub is_proved: bool,
+    /// Its last success.
+    pub success_us: Option<u64>,
+    /// Its successes at the end, and without faults. `None` for a command that waits, such as a subscription.
+    pub per_hour: Option<[u64; 2]>,
+    /// Its last command, or a later connect to that node that has failed.
+    pub last: Option<Attempt>,
 }

@@ -7,7 +7,6 @@ const MARK: &str = "\u{1e}redrill:";
 /// A letter has up to four bytes, and a pipe passes 4096.
 const PART_LETTERS: usize = 900;
 
-const ASKS: char = '?';
 const BEGINS: char = '[';
 const PART: char = '+';
 const ENDS: char = ']';
@@ -15,16 +14,9 @@ const ENDS: char = ']';
 /// What one process has told.
 #[derive(Clone, Default, Debug)]
 pub struct Messages {
-    /// Whether it asks if the drill is over, and then ends by itself.
-    pub asks_for_end: bool,
     /// The last one that it has handed over, as JSON.
     pub value: Option<String>,
     parts: String,
-}
-
-#[must_use]
-pub fn asking_for_end() -> String {
-    format!("{MARK}{ASKS}\n")
 }
 
 /// `json` has no line break.
@@ -50,7 +42,6 @@ impl Messages {
         let message = String::from_utf8_lossy(&line[at + MARK.len()..]);
         let mut letters = message.trim_end_matches('\n').chars();
         match letters.next() {
-            Some(ASKS) => self.asks_for_end = true,
             Some(BEGINS) => self.parts.clear(),
             Some(PART) => self.parts += letters.as_str(),
             Some(ENDS) => self.value = Some(std::mem::take(&mut self.parts)),

@@ -12,7 +12,7 @@ pub use redrill_node::{
 use serde::{Deserialize, Serialize};
 
 pub use super::evidence::Evidence;
-use crate::log::attempt::{Attempt, Silence};
+use crate::log::attempt::{Attempt, Gap, Shortfall, Silence};
 use crate::log::contact::{ContactChange, Pair};
 use crate::log::exam::Examined;
 pub use crate::log::fault_kind::FaultKind;
@@ -199,7 +199,9 @@ pub struct Record {
 #[serde(expecting = "its event is unknown, or a field is missing or has a wrong value")]
 pub enum Event {
     /// A phase of the run began.
-    Phase { phase: Phase },
+    Phase {
+        phase: Phase,
+    },
     /// A node reported a fact: it suspected a peer, won an election, applied a write and so on.
     Node {
         /// Serialized as `on`, because some facts have a field `node`.
@@ -229,9 +231,14 @@ pub enum Event {
         outcome: StateLoad,
     },
     /// All files of a node that does not run were removed: it will be a new node.
-    DiskErased { node: NodeNumber },
+    DiskErased {
+        node: NodeNumber,
+    },
     /// A node starts with another IP address.
-    AddressChanged { node: NodeNumber, address: String },
+    AddressChanged {
+        node: NodeNumber,
+        address: String,
+    },
     /// A step of the drill ran. [`Event::FaultEnded`] with the same `step` ends it. Without such a
     /// record it lasts until the end of the drill.
     FaultBegan {
@@ -336,10 +343,15 @@ pub enum Event {
     /// A task of the exam ended. Only runs of drills with `exam = true` have one.
     Examined(Box<Examined>),
     /// The run exceeded a limit, so it was stopped before its end. Or the cluster did not form in time.
-    Stopped { why: String },
+    Stopped {
+        why: String,
+    },
     /// A real server wrote a line to its log. These records are not part of the trace hash, because a crash report has
     /// registers and addresses that differ between runs.
-    Logged { node: NodeNumber, line: Box<str> },
+    Logged {
+        node: NodeNumber,
+        line: Box<str>,
+    },
     /// The process of a client printed a line. These records are not part of the trace hash either.
     Printed {
         client: ClientNumber,
@@ -347,7 +359,9 @@ pub enum Event {
     },
     /// Something a reader of the log should know, such as that the cluster did not converge in
     /// time.
-    Remark { text: String },
+    Remark {
+        text: String,
+    },
     /// A supervisor has seen or done something.
     Supervised(Box<Supervised>),
     /// The ends of the one-way fault of the bus port that has just begun. They keep their contact, so no other record has them.
@@ -362,22 +376,38 @@ pub enum Event {
         delay_us: u64,
     },
     /// A replica that differs from its master has another number of keys outside database 0.
-    DatabasesDiffer { replica: NodeNumber },
+    DatabasesDiffer {
+        replica: NodeNumber,
+    },
     /// The end of the drill has killed a program that ends by itself at this time of a longer drill without faults.
-    EndsByItself { client: ClientNumber, after_us: u64 },
-    /// The test has said that this program has no end, and so no verdict to give.
-    Endless { client: ClientNumber },
-    /// A run without faults was made for this pause of a program.
+    EndsByItself {
+        client: ClientNumber,
+        after_us: u64,
+    },
+    /// The drill or the test has said that this program has no end, and so no verdict to give.
+    Endless {
+        client: ClientNumber,
+    },
+    /// The baseline shows that only the faults have caused these three.
     Silence(Silence),
-    /// The programs have run once more, without faults.
-    RanWithoutFaults,
+    Gap(Box<Gap>),
+    Shortfall(Box<Shortfall>),
+    /// The drill has waited for its programs in vain, with its dead nodes still down. They are judged as they are now.
+    ProgramsOverdue,
     /// After a [`Self::State`]: a step has said that this node never returns.
-    Gone { node: NodeNumber },
+    Gone {
+        node: NodeNumber,
+    },
     /// After a [`Self::State`]: this node has slots, but none of the data of `[data]`.
-    LacksColdData { node: NodeNumber },
+    LacksColdData {
+        node: NodeNumber,
+    },
     /// A process of a program has ended, and this was its last value. The test takes it out before the log is judged or saved.
-    HandedOver { client: ClientNumber, json: String },
-    /// A line of an older log whose content is now in the header. It stays, because results cite lines by their numbers.
+    HandedOver {
+        client: ClientNumber,
+        json: String,
+    },
+    /// A line of an older log whose content is now in the header, or no longer needed. It stays, because results cite lines by their numbers.
     MovedToHeader,
 }
 
@@ -482,7 +512,8 @@ impl Event {
             Self::EndsByItself { .. }
             | Self::Endless { .. }
             | Self::Silence(_)
-            | Self::RanWithoutFaults
+            | Self::Gap(_)
+            | Self::Shortfall(_)
             | Self::HandedOver { .. }
             | Self::MovedToHeader => false,
             _ => true,

@@ -29,6 +29,19 @@ pub(crate) fn flags(name: &str) -> Option<Flags> {
     TABLE.get(name).copied()
 }
 
+/// The writes that leave the same data if they are sent again. The flags of a command do not say that, so we list these, and
+/// distrust every other write of the table. A consumer group keeps what it has delivered.
+const IDEMPOTENT: &str = "BITOP COPY DEL EXPIRE EXPIREAT GEOADD GEOSEARCHSTORE GETEX GETSET HDEL HEXPIRE HEXPIREAT HGETEX HMSET \
+    HPERSIST HPEXPIRE HPEXPIREAT HSET HSETEX HSETNX LSET MSET MSETEX MSETNX PERSIST PEXPIRE PEXPIREAT PFADD PFMERGE PSETEX \
+    RESTORE SADD SDIFFSTORE SET SETBIT SETEX SETNX SETRANGE SINTERSTORE SMOVE SORT SREM SUNIONSTORE UNLINK XACK XAUTOCLAIM \
+    XCLAIM XDEL XGROUP XREADGROUP XSETID XTRIM ZADD ZDIFFSTORE ZRANGESTORE ZREM ZREMRANGEBYLEX ZREMRANGEBYSCORE";
+
+/// `option` is the one that turns `ZADD` into an increment.
+pub(crate) fn is_idempotent(name: &str, option: Option<&str>) -> bool {
+    IDEMPOTENT.split_whitespace().any(|known| known == name)
+        && (name, option) != ("ZADD", Some("INCR"))
+}
+
 /// The same name for keeping, if this command may block.
 pub(crate) fn blocking(name: &str) -> Option<&'static str> {
     let (name, flags) = TABLE.get_key_value(name)?;

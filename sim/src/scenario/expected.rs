@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::caveat::{Caveat, CaveatKind};
 use super::subject::{Clients, Subject};
-use super::{Measure, Scenario};
+use super::{Measure, Origin, Scenario};
 
 /// What must happen because of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -46,6 +46,9 @@ pub struct Expected {
     pub caveats: Vec<Caveat>,
     #[serde(default)]
     pub assumed: Assumed,
+    /// The programs that a fault must hit in some seed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub must_be_hit: Vec<String>,
     /// See [`Scenario::unknown_servers`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_servers: Vec<UnknownServer>,
@@ -188,8 +191,9 @@ impl Scenario {
             if !limit.is_of_user() && has_own && limit.could_name_client() {
                 limits.push(limit.about(Clients::OfDrill));
             } else {
-                limits.push(limit.clone());
-                limits.extend(limit.for_each_program());
+                let of_programs = limit.for_each_program();
+                limits.extend((has_own || of_programs.is_none()).then(|| limit.clone()));
+                limits.extend(of_programs);
             }
         }
         limits
@@ -211,8 +215,20 @@ impl Scenario {
             allowed: self.allowed.clone(),
             caveats: self.caveats.clone(),
             assumed: self.assumed(),
+            must_be_hit: self.must_be_hit(),
             unknown_servers: self.unknown_servers.clone(),
         }
+    }
+
+    fn must_be_hit(&self) -> Vec<String> {
+        let mut faults = self.steps.iter().filter(|step| !step.action.is_waiting());
+        if self.weather.is_calm() && faults.all(|step| step.optional) {
+            return Vec::new();
+        }
+        let programs = self.workload.clients.iter().filter(|client| {
+            client.must_work && client.program.origin != Origin::Task && !client.program.is_optional
+        });
+        programs.map(|client| client.name.clone()).collect()
     }
 
     /// A test of Rust code is about that code, unless its drill has chosen further clients.

@@ -82,6 +82,8 @@ pub struct Scenario {
     pub converge_within_us: u64,
     /// Whether the cluster must prove at the end that it works, see [`crate::exam`].
     pub has_exam: bool,
+    /// Whether it is the run without faults with which programs are compared.
+    pub is_baseline: bool,
     /// The real servers that run in place of the built-in nodes.
     pub servers: Option<std::sync::Arc<servers::Servers>>,
     /// The processes of the first clients with [`ClientSpec::is_program`].
@@ -231,6 +233,43 @@ pub struct ClientSpec {
     /// Whether the run fails if this program never works, or does not work again at the end. A test that chooses its own faults
     /// also judges itself.
     pub must_work: bool,
+    pub program: ProgramOptions,
+}
+
+/// What a drill or a test says about a program.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct ProgramOptions {
+    pub origin: Origin,
+    /// It has no end, and so no checks of its own.
+    pub is_endless: bool,
+    /// The faults need not hit it.
+    pub is_optional: bool,
+    /// The commands and kinds of command that need not recover.
+    pub may_stop: Vec<String>,
+}
+
+/// Where the code of a program comes from.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Origin {
+    /// `Drill::client`, or a client of `redrill serve`.
+    #[default]
+    Task,
+    /// `Drill::program`.
+    Function,
+    /// `--client`.
+    Command,
+}
+
+impl ProgramOptions {
+    /// Programs learn in this order that the drill is over, because one may check its data through a later one.
+    #[must_use]
+    pub const fn end_rank(&self) -> u8 {
+        match self.origin {
+            _ if self.is_endless => 2,
+            Origin::Command => 1,
+            Origin::Task | Origin::Function => 0,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]

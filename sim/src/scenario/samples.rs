@@ -57,6 +57,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         sticky: false,
         is_program: false,
         must_work: false,
+        program: Default::default(),
     });
     let clients = clients.collect();
     Scenario {
@@ -92,6 +93,7 @@ pub(crate) fn cluster(masters: usize, replicas_per_master: usize) -> Scenario {
         },
         config_text: [("cluster-node-timeout".to_owned(), "2000".to_owned())].into(),
         has_workload: true,
+        is_baseline: false,
         allowed: Default::default(),
         caveats: Vec::new(),
         workload: Workload {

@@ -114,15 +114,6 @@ impl Scenario {
         of_servers.map_or(&self.processes, |it| &it.clients)
     }
 
-    pub(crate) fn set_launches(&mut self, launches: Vec<Launch>) {
-        match &mut self.servers {
-            Some(servers) if !servers.clients.is_empty() => {
-                std::sync::Arc::make_mut(servers).clients = launches;
-            }
-            Some(_) | None => self.processes = launches.into(),
-        }
-    }
-
     /// The real servers that run it; `None` for the built-in nodes.
     #[must_use]
     pub fn builds(&self) -> Option<Builds> {

@@ -14,6 +14,7 @@ pub use crate::director::Progress;
 use crate::director::select::Roles;
 use crate::director::status::NodeStatus;
 use crate::director::world::{World, WorldKind};
+use crate::judge::programs::Baseline;
 use crate::log::recorder::{Answer, Recorder};
 use crate::log::state::ClusterState;
 use crate::log::trace::{Evidence, NodeNumber, Phase, Record};
@@ -47,8 +48,10 @@ pub struct Setup<'a> {
     pub takes_requests: bool,
     /// Turns the Unix time at which a run with this seed begins into another one, ms.
     pub move_epoch: Option<&'a dyn Fn(i64) -> i64>,
-    /// Unlike a [`Steer`], it also sees the end of the run, and the run without faults.
+    /// Unlike a [`Steer`], it also sees the end of the run.
     pub pace: Option<&'a Pace>,
+    /// What the programs are compared with.
+    pub baseline: Option<&'a std::sync::Arc<Baseline>>,
 }
 
 impl Setup<'_> {
@@ -61,6 +64,7 @@ impl Setup<'_> {
             takes_requests: false,
             move_epoch: None,
             pace: None,
+            baseline: None,
         }
     }
 
@@ -94,7 +98,7 @@ pub(crate) trait Machines {
 
 /// A run that has paused. All times are microseconds since it began.
 pub struct Controls<'a> {
-    director: Director<'a>,
+    pub(super) director: Director<'a>,
     machines: &'a mut dyn Machines,
     recorder: Rc<RefCell<Recorder>>,
     addresses: Addresses,

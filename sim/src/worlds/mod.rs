@@ -1,5 +1,6 @@
 //! The worlds in which a scenario can run. Each implements [`crate::world::World`].
 
+pub mod baselines;
 mod built_in;
 mod clients;
 pub(crate) mod event;

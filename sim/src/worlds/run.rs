@@ -1,31 +1,28 @@
 //! Runs a scenario with one seed.
 
 use std::collections::BTreeSet;
-use std::sync::OnceLock;
 
 pub use super::threads::in_parallel;
 use crate::director::node_infos;
 use crate::director::plan::{Plan, PlanError};
 use crate::director::world::{Hosts, WorldKind};
-use crate::judge::programs::{OwnEnds, compare, cut_short, has_error, needs_comparison};
+use crate::judge::programs::compare;
 use crate::log::trace::{
-    ClientInfo, Event, Evidence, Header, Phase, Record, SCHEMA_VERSION, SIMULATION, StepNumbers,
-    Trace,
+    ClientInfo, Event, Evidence, Header, Record, SCHEMA_VERSION, SIMULATION, StepNumbers, Trace,
 };
 use crate::log::trace_io::TraceHash;
+use crate::scenario::Scenario;
 use crate::scenario::limits::CLIENTS;
-use crate::scenario::weather::Weather;
-use crate::scenario::{Scenario, Trigger};
 use crate::worlds;
 use crate::worlds::failure::{Failure, Halt};
 use crate::worlds::live::{Setup, Steer};
 use crate::worlds::program::{Program, passwords};
 
-/// How long a program gets to show that it ends by itself, if its drill is shorter.
-const LONGEST_SUITE_US: u64 = 300_000_000;
-
-/// The variable that a program has in a run without faults, which only serves a comparison.
+/// The variable that a program has in its baseline.
 pub const WITHOUT_FAULTS: &str = "REDRILL_WITHOUT_FAULTS";
+
+/// The variable that the function of a test has if it never returns.
+pub const ENDLESS: &str = "REDRILL_ENDLESS";
 
 /// The result of a run.
 #[derive(Clone, PartialEq, Debug)]
@@ -84,8 +81,7 @@ pub fn run(scenario: &Scenario, seed: u64, world: WorldKind) -> Result<Run, RunE
 }
 
 /// The same with clients whose code is the user's own. `programs` belong to the clients with
-/// [`crate::scenario::ClientSpec::is_program`], in the same order. If a program seems to have stopped a kind of
-/// command, all programs run a second time, without faults.
+/// [`crate::scenario::ClientSpec::is_program`], in the same order.
 ///
 /// # Errors
 /// As [`run`], and [`RunError::NeedsSockets`].
@@ -135,66 +131,15 @@ fn run_and_compare(
     steer: Steer<'_>,
 ) -> Result<Run, Failure> {
     let mut run = run_once(scenario, seed, setup, steer)?;
-    if needs_comparison(&run.trace) {
-        let calm = without_faults(scenario, &run.trace);
-        let calm = run_once(&calm, seed, setup, &mut |controls| controls.finish())?;
-        compare(&mut run.trace, &calm.trace);
-        run.trace.add_after_load([Event::RanWithoutFaults]);
+    let clients = (0..).zip(&scenario.workload.clients);
+    let endless = clients.filter(|(_, spec)| spec.program.is_endless);
+    run.trace
+        .add_after_load(endless.map(|(client, _)| Event::Endless { client }));
+    if let Some(baseline) = setup.baseline {
+        compare(&mut run.trace, scenario, baseline);
         run.trace_hash = TraceHash::of(&run.trace);
     }
     Ok(run)
-}
-
-/// If the end of the drill has killed a test suite, adds to the event log when that suite would have ended. Finding that out
-/// takes a long run, so all runs of the same programs share `known`.
-///
-/// # Errors
-/// As [`run_programs`].
-pub fn add_own_ends(
-    run: &mut Run,
-    scenario: &Scenario,
-    setup: &Setup<'_>,
-    known: &OnceLock<Result<OwnEnds, RunError>>,
-) -> Result<(), RunError> {
-    let trace = &mut run.trace;
-    if cut_short(trace).next().is_none() || has_error(trace) {
-        return Ok(());
-    }
-    let ends = known.get_or_init(|| {
-        let mut long = without_faults(scenario, trace);
-        long.duration_us = scenario.duration_us.max(LONGEST_SUITE_US);
-        // With the seed of this run, the result would depend on which thread comes first.
-        let long = run_once(&long, 0, setup, &mut |controls| controls.finish());
-        Ok(OwnEnds::of(&long.map_err(|failure| failure.error)?.trace))
-    });
-    let events = ends.as_ref().map_err(Clone::clone)?.events_for(trace);
-    trace.add_after_load(events.into_iter().chain([Event::RanWithoutFaults]));
-    Ok(())
-}
-
-/// The same cluster with the same preparations, and with a load that lasts as long as that in `trace`.
-fn without_faults(scenario: &Scenario, trace: &Trace) -> Scenario {
-    let began_us = |phase| {
-        let record = trace
-            .records
-            .iter()
-            .find(|record| record.event.begins(phase));
-        record.map(|record| record.at_us)
-    };
-    let mut calm = scenario.clone();
-    calm.steps
-        .retain(|step| step.trigger == Trigger::Before || step.while_forming);
-    calm.weather = Weather::default();
-    calm.has_exam = false;
-    let told = scenario.launches().iter().cloned().map(|mut launch| {
-        launch.environment.push((WITHOUT_FAULTS.into(), "1".into()));
-        launch
-    });
-    calm.set_launches(told.collect());
-    if let Some((from_us, to_us)) = began_us(Phase::Disturb).zip(began_us(Phase::Audit)) {
-        calm.duration_us = to_us - from_us;
-    }
-    calm
 }
 
 fn run_once(
@@ -219,6 +164,7 @@ fn run_once(
     let passwords = passwords::of(scenario, &plan);
     let steer: Steer<'_> = &mut |mut controls| {
         controls.pace = setup.pace.cloned();
+        controls.director.baseline = setup.baseline.cloned();
         steer(controls)
     };
     let ended = match world {

@@ -59,13 +59,14 @@ fn the_first_shop_stays_with_the_killed_master() {
         .program("shop", |cluster| first_shop::run(cluster.url()))
         .endless();
     let outcome = drill.run().unwrap().to_string();
-    assert!(outcome.contains("it was at least 9."), "{outcome}");
+    assert!(outcome.contains("least 34."), "{outcome}");
     assert!(
-        outcome.contains("shop could not write for at least 9."),
+        outcome.contains("shop could not write for at least 34 s"),
         "{outcome}"
     );
     assert!(outcome.contains("the dead m1"), "{outcome}");
     assert!(!outcome.contains("redrill tune"), "{outcome}");
+    assert!(!outcome.contains("may-stop"), "{outcome}");
 }
 
 #[test]

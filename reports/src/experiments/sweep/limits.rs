@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Configuration, Judgement, Sweep, SweepData, distinct};
 use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
-use crate::results::summary::{DrillOutcome, Issue, evaluate_runs};
+use crate::results::summary::{Assessment, DrillOutcome, Issue, evaluate_runs};
 
 impl Configuration {
     pub(super) fn unmet_limits(&self) -> Vec<EvaluatedExpectation> {
@@ -74,6 +74,10 @@ impl Sweep {
             .into_iter()
             .map(|caveat| Issue::Caveat(caveat).words())
             .collect();
+        let untested = self
+            .remaining()
+            .filter_map(|configuration| Assessment::new(&configuration.runs, &[]).untested());
+        all.extend(distinct(untested));
         let simulations: BTreeSet<u32> = self
             .data
             .configurations

@@ -235,7 +235,7 @@ const fn is_dead_end(issue: Issue<'_>) -> bool {
             false
         }
         // See `limits.rs`.
-        Issue::Limit(_) | Issue::Caveat(_) => false,
+        Issue::Limit(_) | Issue::Caveat(_) | Issue::Untested(_) => false,
         // A sweep tries bad values on purpose.
         Issue::RefusedReplica
         | Issue::UnexpectedOutage(_)

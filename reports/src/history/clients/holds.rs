@@ -2,14 +2,14 @@
 //!
 //! Its own clock counts them, so we add them to its operations.
 
-use redrill_sim::judge::programs::{begins_fault, exceeds, unusual_pauses};
+use redrill_sim::judge::programs::{begins_fault, exceeds};
 use redrill_sim::log::attempt::Purpose;
-use redrill_sim::log::attempt::Silence;
+use redrill_sim::log::attempt::{Gap, Silence};
 use redrill_sim::trace::{Event, NodeNumber, Trace};
 use rustc_hash::FxHashMap;
 
 use super::{ClientError, Clients, Finished, IDLE_US};
-use crate::history::{History, Part, Span};
+use crate::history::{History, Length, NOTABLE_US, Part, Span};
 
 /// A connect or a `PING` that takes longer is slow.
 const MOMENT_US: u64 = 100_000;
@@ -30,8 +30,15 @@ impl Clients {
             return;
         }
         self.count_from_last_successes(trace);
+        for record in &trace.records {
+            if let Event::Gap(gap) = &record.event
+                && part.has(gap.client, gap.slot)
+            {
+                self.gaps_of_kinds.push(Gap::clone(gap));
+            }
+        }
         let own = silences(trace).filter(|silence| part.has(silence.client, Some(silence.slot)));
-        self.holds = own.filter(|silence| !silence.is_usual).collect();
+        self.holds = own.collect();
         self.holds.sort_by_key(|hold| hold.from_us);
         for (list, is_write) in [(&mut self.writes, true), (&mut self.reads, false)] {
             let holds = self.holds.iter().filter(|hold| hold.is_write == is_write);
@@ -91,12 +98,26 @@ impl History<'_> {
             .is_some_and(|(last_us, fault_us)| last_us < fault_us)
     }
 
-    /// Whether a program had an unusual pause, and no run without faults shows what it means.
-    pub(crate) fn has_unexplained_silence(&self, is_write: bool) -> bool {
-        let is_meant = |pause: Silence| {
-            pause.is_write == is_write && self.part.has(pause.client, Some(pause.slot))
-        };
-        silences(self.trace).next().is_none() && unusual_pauses(self.trace).any(is_meant)
+    pub(super) fn gaps_of_kinds(&self, is_write: bool) -> impl Iterator<Item = (&Gap, Span)> {
+        let own = self
+            .clients
+            .gaps_of_kinds
+            .iter()
+            .filter(move |gap| gap.is_write == is_write);
+        own.map(|gap| (gap, Span::new(gap.from_us, gap.to_us)))
+    }
+
+    /// The kind of command with the longest gap, if the other work of the program hides that.
+    pub(crate) fn hidden_gap(&self, is_write: bool) -> Option<(&str, Length)> {
+        let all = self
+            .gaps_of_kinds(is_write)
+            .map(|(gap, span)| (&*gap.kind, self.times.length(span)));
+        // A name with a pattern says more than that of a shard.
+        let (kind, length) = all.max_by_key(|(kind, length)| (length.us, kind.len()))?;
+        let mut waits = self.waits_in_shards(is_write);
+        waits
+            .all(|wait| wait.length_us() + NOTABLE_US < length.us)
+            .then_some((kind, length))
     }
 
     /// The node of the first connect or ping during a hold that failed or was slow.

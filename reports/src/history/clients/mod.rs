@@ -6,7 +6,7 @@ mod replies;
 
 use redrill_node::SlotRange;
 use redrill_sim::judge::programs::{HeldUp, Routes};
-use redrill_sim::log::attempt::Silence;
+use redrill_sim::log::attempt::{Gap, Purpose, Silence};
 use redrill_sim::scenario::{Comparison, Measure, Statistic};
 use redrill_sim::trace::{ClientNumber, Event, Header, NodeNumber, Outcome, Record};
 use rustc_hash::FxHashMap;
@@ -38,6 +38,7 @@ pub(crate) struct Clients {
     blocking: FxHashMap<(u64, u16), u64>,
     /// The silences that only the faults have caused, in the order of their starts.
     pub(crate) holds: Vec<Silence>,
+    gaps_of_kinds: Vec<Gap>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -116,6 +117,7 @@ impl Clients {
             reads: Vec::new(),
             blocking: FxHashMap::default(),
             holds: Vec::new(),
+            gaps_of_kinds: Vec::new(),
             timeout: None,
             programs: programs.map(|(client, _)| client).collect(),
             routes: Routes::new(header.nodes.iter().map(|node| &node.slots)),
@@ -150,6 +152,16 @@ impl Clients {
             self.programs.retain(|program| *program != attempt.client);
             if let (true, Some(end)) = (attempt.may_block, attempt.ended_us.zip(attempt.slot)) {
                 self.blocking.insert(end, record.at_us);
+            }
+            if let (Purpose::Message, Some(slot)) = (attempt.purpose, attempt.slot) {
+                self.reads.push(Finished {
+                    issued_us: record.at_us,
+                    at_us: record.at_us,
+                    slot,
+                    client: attempt.client,
+                    error: None,
+                    is_connect: false,
+                });
             }
             for HeldUp { slot, is_write } in self.routes.observe(attempt, record.at_us) {
                 let failed = Finished {
@@ -254,8 +266,13 @@ impl History<'_> {
             .reduce(Length::longer)
     }
 
-    /// For each operation, the time since the first attempt after the last success in its shard.
     fn waits(&self, is_write: bool) -> impl Iterator<Item = Span> {
+        let of_kinds = self.gaps_of_kinds(is_write).map(|(_, span)| span);
+        self.waits_in_shards(is_write).chain(of_kinds)
+    }
+
+    /// For each operation, the time since the first attempt after the last success in its shard.
+    fn waits_in_shards(&self, is_write: bool) -> impl Iterator<Item = Span> {
         let clients = &self.clients;
         let all = clients.all(is_write);
         let mut streaks = FxHashMap::default();

@@ -29,9 +29,16 @@ pub(super) fn of(history: &History<'_>, measures: &Measures) -> Option<OwnFigure
     // A program that does both mostly stops with both.
     let longer_read = read
         .filter(|read| write.is_none_or(|write| read.length.us >= write.length.us + NOTABLE_US));
+    let standstill = longer_read.or(write);
+    let hidden = standstill.and_then(|standstill| {
+        history
+            .hidden_gap(standstill.is_write)
+            .filter(|(_, length)| length.us == standstill.length.us)
+    });
     Some(OwnFigures {
         client,
-        standstill: longer_read.or(write),
+        standstill,
+        stalled_kind: hidden.map(|(kind, _)| kind.to_owned()),
         lost: measures.lost_acked_writes,
         lost_late: program.lost_overtaken,
     })

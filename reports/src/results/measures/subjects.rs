@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use redrill_sim::checkers::Findings;
+use redrill_sim::log::attempt::Purpose;
 use redrill_sim::scenario::subject::{Clients, Subject};
 use redrill_sim::scenario::{Expectation, Measure, Per, Statistic};
 use redrill_sim::trace::{Event, Trace};
@@ -22,8 +23,8 @@ use crate::results::facts::OwnFigures;
 pub(super) const GAPS: [(Measure, bool); 2] =
     [(Measure::WriteGap, true), (Measure::ReadGap, false)];
 
-const SILENT: &str =
-    "it paused for unusually long, and no run without faults shows whether it always does";
+const PARTLY_STUCK: &str =
+    "one of its commands went on waiting for an old master, perhaps with a worker behind it";
 
 const ENDED_EARLY: &str = "its work had ended before the first fault";
 
@@ -278,12 +279,18 @@ fn programs_for(
     ];
     let part = part_of(trace, subject);
     let users = trace.records.iter().filter_map(|record| {
-        let Event::Operation(operation) = &record.event else {
+        let (client, is_write) = if let Event::Operation(operation) = &record.event {
+            (operation.client, operation.write().is_some())
+        } else if let Event::Attempt(attempt) = &record.event
+            && attempt.purpose == Purpose::Message
+            && measure == Measure::ReadGap
+        {
+            (attempt.client, false)
+        } else {
             return None;
         };
-        let fits = part?.includes(&record.event)
-            && !unfit.contains(&(measure, operation.write().is_some()));
-        fits.then_some(usize::from(operation.client))
+        let fits = part?.includes(&record.event) && !unfit.contains(&(measure, is_write));
+        fits.then_some(usize::from(client))
     });
     let users: BTreeSet<usize> = users.collect();
     let clients = users
@@ -387,8 +394,13 @@ impl MeasuredPart {
             let unlisted = unlisted.filter(|length| length.ms() > listed_ms);
             let longest = unlisted.or_else(|| history.longest_wait(is_write));
             waits.extend(longest.map(|wait| (gap, wait)));
-            if history.has_unexplained_silence(is_write) {
-                measures.lower_bounds.insert(gap, SILENT.to_owned());
+            if part.client.is_some()
+                && measures
+                    .programs
+                    .iter()
+                    .any(|program| program.is_partly_stuck)
+            {
+                measures.lower_bounds.insert(gap, PARTLY_STUCK.to_owned());
             }
         }
         let own_waits_us = GAPS

@@ -40,6 +40,8 @@ pub enum Issue<'a> {
     /// A limit of `[expect]` was missed, or the values do not decide it.
     Limit(&'a EvaluatedExpectation),
     Interrupted,
+    /// In no run has a fault hit a program.
+    Untested(Shown<'a>),
     NotJudged(Shown<'a>),
 }
 
@@ -62,7 +64,9 @@ impl<'a> Issue<'a> {
             | Self::UnexpectedLoss(_) => DrillOutcome::ExpectationMissed,
             Self::Step(step, _) => step.outcome.into(),
             Self::Limit(limit) => limit.outcome.into(),
-            Self::Interrupted | Self::NotJudged(_) | Self::Caveat(_) => DrillOutcome::Inconclusive,
+            Self::Interrupted | Self::Untested(_) | Self::NotJudged(_) | Self::Caveat(_) => {
+                DrillOutcome::Inconclusive
+            }
         }
     }
 
@@ -77,6 +81,7 @@ impl<'a> Issue<'a> {
             Self::UnexpectedLoss(_) => (4, 1),
             Self::Interrupted => (5, 0),
             Self::NotJudged(_) => (6, 0),
+            Self::Untested(_) => (6, 1),
             Self::Step(_, number) => (7, number as usize),
             Self::Limit(limit) => (8, limit.line),
             Self::Caveat(caveat) => (9, caveat.kind as usize),
@@ -167,6 +172,9 @@ impl Summary {
             .issues
             .extend(self.interrupted.then_some(Issue::Interrupted));
         assessment
+            .issues
+            .extend(self.untested.iter().map(|why| Issue::Untested(Shown(why))));
+        assessment
     }
 }
 
@@ -230,6 +238,7 @@ impl<'a> Assessment<'a> {
             Some(Issue::Step(..) | Issue::Limit(_)) => "an expectation could not be decided",
             Some(Issue::UnexpectedLoss(_)) => "the drill does not expect this loss",
             Some(Issue::Caveat(_)) => "the run does not prove its limits",
+            Some(Issue::Untested(_)) => "no fault hit your program",
             Some(Issue::Interrupted) => "not all seeds ran",
             Some(Issue::NotJudged(_)) => "not every run could be judged",
             None if self

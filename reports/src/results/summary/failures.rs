@@ -103,9 +103,10 @@ impl Issue<'_> {
                 verdict::how_to_accept(&[caveat.kind]).text
             ),
             Self::Interrupted => "the run was interrupted".into(),
-            Self::ProgramFailed(words) | Self::UnexpectedOutage(words) | Self::NotJudged(words) => {
-                words.to_string()
-            }
+            Self::ProgramFailed(words)
+            | Self::UnexpectedOutage(words)
+            | Self::Untested(words)
+            | Self::NotJudged(words) => words.to_string(),
         }
     }
 }
@@ -240,10 +241,15 @@ pub fn measured(evaluated: &EvaluatedExpectation) -> String {
 impl Summary {
     /// Records that the other seeds did not run. `repeat` is the command that runs all.
     pub fn interrupt(&mut self, repeat: String) {
-        let outcome = Issue::Interrupted.outcome();
         self.interrupted = true;
+        self.add_failure_of_all(self.interruption(), repeat);
+    }
+
+    /// For what leaves all runs together inconclusive.
+    pub(super) fn add_failure_of_all(&mut self, words: Option<String>, repeat: String) {
+        let outcome = DrillOutcome::Inconclusive;
         self.outcome = self.assessment().outcome();
-        let failure = self.interruption().map(|words| Failure {
+        let failure = words.map(|words| Failure {
             outcome,
             seed: None,
             words,

@@ -35,7 +35,15 @@ impl Summary {
             name: "all seeds run".to_owned(),
             outcome: Outcome::Inconclusive { message },
         });
-        let cases: Vec<Case> = seeds.chain(expectations).chain(interruption).collect();
+        let untested = self.untested.clone().map(|message| Case {
+            name: "a fault hits each program".to_owned(),
+            outcome: Outcome::Inconclusive { message },
+        });
+        let cases: Vec<Case> = seeds
+            .chain(expectations)
+            .chain(interruption)
+            .chain(untested)
+            .collect();
         let mut skipped = self.missing_verdicts();
         skipped.extend(self.unchecked_commands());
         junit::report(&self.drill, &cases, &skipped)

@@ -71,6 +71,9 @@ pub struct Summary {
     /// Whether it was stopped before all seeds had run. Then the outcome is inconclusive at best.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// Why the runs have tested nothing: no fault has hit a program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<String>,
     /// The runs in the order of the seeds.
     pub runs: Vec<RunSummary>,
     /// The distribution of each measure over all runs. The key is the result of [`measure_key`].
@@ -478,8 +481,9 @@ impl Summary {
             .max()
             .unwrap_or(Verdict::Unknown);
         let failures = failures::worst_first(limits, &expectations, invocation, &runs);
-        let outcome = Assessment::new(&runs, &expectations).outcome();
-        Self {
+        let assessment = Assessment::new(&runs, &expectations);
+        let (outcome, untested) = (assessment.outcome(), assessment.untested());
+        let mut summary = Self {
             schema_version: SCHEMA_VERSION,
             drill: String::new(),
             question: None,
@@ -492,11 +496,17 @@ impl Summary {
             explanations: Assessment::new(&runs, &[]).explanations(),
             seeds,
             interrupted: false,
+            untested,
             runs,
             quantiles,
             expectations,
             failures,
-        }
+        };
+        summary.add_failure_of_all(
+            summary.untested.clone(),
+            invocation.repeat_all(&summary.seeds),
+        );
+        summary
     }
 }
 

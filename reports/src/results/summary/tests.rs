@@ -50,6 +50,7 @@ fn scenario(expectations: &[(Measure, Statistic, Comparison, f64, &str)]) -> Sce
         config: Config::default(),
         config_text: BTreeMap::from([("cluster-node-timeout".into(), "2000".into())]),
         has_workload: true,
+        is_baseline: false,
         allowed: Default::default(),
         caveats: Vec::new(),
         workload: Workload {

@@ -25,6 +25,19 @@ impl Standstill {
             (false, true) => say!("{name} could not read some keys for {bound}{lasted}."),
         }
     }
+
+    pub(crate) fn said_of_kind(&self, kind: &str, names: &Names) -> Said {
+        let bound = if self.length.is_lower_bound {
+            "at least "
+        } else {
+            ""
+        };
+        say!(
+            "{kind} of {} had no success for {bound}{}, while its other commands worked.",
+            names.client(self.client),
+            time(self.length.us)
+        )
+    }
 }
 
 impl Late {
@@ -102,4 +115,8 @@ pub(crate) fn spared(name: &str, key: &str) -> Said {
 
 pub(crate) fn ended_early(name: &str) -> Said {
     say!("The faults did not test {name}. Let it work until the drill is over.")
+}
+
+pub(crate) fn may_be_untested() -> Said {
+    say!("If that is intended, add optional = true to the steps, or to its [[program]].")
 }

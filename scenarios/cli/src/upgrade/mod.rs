@@ -112,7 +112,7 @@ pub(crate) fn upgrade(arguments: &UpgradeArguments) -> Result<Exit, Exit> {
     let to = arguments.to.name();
     let after = before
         .clone()
-        .set(&format!("engine={to}"))
+        .set(format!("engine={to}"))
         .map_err(Exit::from);
     let after = after.inspect_err(|_| {
         output::message(&format!(

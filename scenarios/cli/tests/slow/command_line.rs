@@ -425,7 +425,7 @@ fn explain_knows_the_rules_of_an_engine_and_every_measure() {
             .trim()
             .trim_end_matches('.');
         assert!(
-            redrill::Drill::parse(&format!("[expect]\n{example}")).is_ok(),
+            redrill::Drill::parse(format!("[expect]\n{example}")).is_ok(),
             "{example}"
         );
     }

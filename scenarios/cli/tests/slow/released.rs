@@ -385,6 +385,10 @@ fn an_event_log_with_expectations_gives_the_same_measures() {
         assert_eq!(done.code, code, "{}", done.out);
         let [new, old] = ["again", saved].map(|it| json(&folder, &format!("{it}/summary.json")));
         let mut except = [&["explanation", "assumed"][..], &LOWER_BOUNDS].concat();
+        if saved == "run-client" && version != "d12ffddb" {
+            // The migration moves what a run without faults has shown into other fields.
+            except.push("trace_hash");
+        }
         if version == "d7513af2" {
             // Its gap of 16.3 s left out the time before the first attempt.
             let outage = &new["runs"][0]["outages"][0];

@@ -368,7 +368,7 @@ fn an_output_folder_that_cannot_be_created_is_reported() {
 
 #[test]
 fn a_failing_test_prints_the_command_to_reproduce_it() {
-    let drill = redrill::Drill::parse(&KILL.replace("max < 4s", "max < 1s")).unwrap();
+    let drill = redrill::Drill::parse(KILL.replace("max < 4s", "max < 1s")).unwrap();
     let outcome = drill.seeds(0..2).run().unwrap();
     assert!(!outcome.passed());
     let panic = std::panic::catch_unwind(|| {
@@ -429,7 +429,7 @@ on = "m1"
 fn a_manual_failover_takes_40_ms_on_the_loopback_interface() {
     let gap_ms = |mss: &str| {
         let drill = redrill::Drill::parse(MANUAL).unwrap();
-        let drill = drill.set(&format!("network.mss={mss}")).unwrap();
+        let drill = drill.set(format!("network.mss={mss}")).unwrap();
         let outcome = drill
             .seeds(0..redrill_testing::short_or_long(8, 30))
             .run()

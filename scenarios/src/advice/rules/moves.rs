@@ -529,7 +529,7 @@ mod tests {
         #[test]
         fn one_shard_at_a_time_lacks_a_replica_and_two_without_config(nodes in movers(), has_config: bool) {
             let command = if has_config { "available" } else { "disabled" };
-            let drill = crate::Drill::parse(&format!("operations.config-command = '{command}'")).unwrap();
+            let drill = crate::Drill::parse(format!("operations.config-command = '{command}'")).unwrap();
             prop_assume!(nodes.iter().any(|node| node.now != node.wanted));
             let change = change(&nodes, &drill.layout(&[]).unwrap()).unwrap();
             let mut model = Model::default();

@@ -178,6 +178,9 @@ pub(super) fn scenario(
     let disk = network::disk(drill.disk.as_ref());
     let data = network::data(drill.data.as_ref());
     let mut workload = workload::workload(drill.workload.as_ref(), &cluster, &mut checker);
+    if given.commands > 0 && drill.workload.is_none() {
+        workload.clients.clear();
+    }
     let written = drill.programs.as_ref().map_or(&[][..], |it| &it.value);
     programs::add(
         written,
@@ -245,6 +248,7 @@ pub(super) fn scenario(
         config_text: directives.text,
         workload,
         has_workload: drill.workload.is_some(),
+        is_baseline: false,
         allowed: allowed(drill, &mut checker),
         caveats: Vec::new(),
         weather: weather.weather,

@@ -2,7 +2,8 @@
 
 use redrill_sim::fault::{NodeChange, StallKind, StepAction};
 use redrill_sim::program::RETURNS_WITHIN_US;
-use redrill_sim::scenario::{ClientSpec, Cluster};
+use redrill_sim::scenario::{ClientSpec, Cluster, Origin, ProgramOptions, Scenario};
+use toml::{Table, Value};
 
 use super::Checker;
 use super::workload::report_invalid_name;
@@ -22,6 +23,7 @@ pub(crate) fn spec(name: &str, zone: usize) -> ClientSpec {
         sticky: false,
         is_program: true,
         must_work: true,
+        program: Default::default(),
     }
 }
 
@@ -49,12 +51,68 @@ pub(super) fn add(
         own_name.inspect(|it| checker.check_name(it));
         report_invalid_name(&name, own_name, is_taken, checker);
         let zone = entry.and_then(|it| it.zone.as_ref());
-        clients.push(spec(
-            &name,
-            zone.and_then(|it| super::network::zone_named(&it.value, it.span, cluster, checker))
+        let origin = if index < commands {
+            Origin::Command
+        } else {
+            Origin::Task
+        };
+        clients.push(ClientSpec {
+            program: options(entry, origin),
+            ..spec(
+                &name,
+                zone.and_then(|it| {
+                    super::network::zone_named(&it.value, it.span, cluster, checker)
+                })
                 .unwrap_or(0),
-        ));
+            )
+        });
     }
+}
+
+fn options(entry: Option<&schema::Program>, origin: Origin) -> ProgramOptions {
+    let Some(entry) = entry else {
+        return ProgramOptions {
+            origin,
+            ..ProgramOptions::default()
+        };
+    };
+    let kinds = entry.may_stop.iter().flat_map(|list| &list.value.0);
+    ProgramOptions {
+        origin,
+        is_endless: entry.endless.as_ref().is_some_and(|flag| flag.value),
+        is_optional: entry.optional.as_ref().is_some_and(|flag| flag.value),
+        may_stop: kinds.map(|kind| kind.value.clone()).collect(),
+    }
+}
+
+/// The `[[program]]` of each program, for a drill that redrill writes.
+pub(crate) fn tables(scenario: &Scenario) -> Value {
+    let programs = scenario
+        .workload
+        .clients
+        .iter()
+        .filter(|client| client.is_program);
+    let tables = programs.map(|client| {
+        let options = &client.program;
+        let keys = [
+            ("name", Some(Value::from(client.name.as_str()))),
+            (
+                "zone",
+                (client.zone > 0).then(|| scenario.cluster.zones[client.zone].as_str().into()),
+            ),
+            ("endless", options.is_endless.then_some(true.into())),
+            ("optional", options.is_optional.then_some(true.into())),
+            (
+                "may-stop",
+                (!options.may_stop.is_empty()).then(|| options.may_stop.clone().into()),
+            ),
+        ];
+        let set = keys
+            .into_iter()
+            .filter_map(|(key, value)| Some((key.to_owned(), value?)));
+        Value::from(set.collect::<Table>())
+    });
+    Value::Array(tables.collect())
 }
 
 /// Some keys of a fault are only for servers.

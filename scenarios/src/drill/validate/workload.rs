@@ -159,6 +159,7 @@ fn add_group(
             sticky: group.sticky.as_ref().is_some_and(|flag| flag.value),
             is_program: false,
             must_work: false,
+            program: Default::default(),
         });
     }
 }

@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     fn three_times(steps: &str) -> String {
-        let drill = Drill::parse(&format!("duration = '30s'\nstep = [{steps}]")).unwrap();
+        let drill = Drill::parse(format!("duration = '30s'\nstep = [{steps}]")).unwrap();
         scaled(&drill, |us| us * 3).unwrap().join(" ")
     }
 

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use redrill_reports::summary::RunSummary;
 use redrill_reports::sweep::{FAILURES_PER_YEAR, Goal, NODE_TIMEOUT};
-use redrill_sim::WorldKind;
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::{Measure, Scenario, passwords};
 use redrill_sim::trace::SIMULATION;
+use redrill_sim::{Baselines, WorldKind};
 
 use super::journal::Finished;
 use super::limits;
@@ -77,6 +77,7 @@ pub struct Sweep {
     pub(super) servers: RealServers,
     /// What identifies each program of the user.
     pub(super) programs: Vec<String>,
+    pub(super) baselines: Baselines,
     pub(super) jobs: usize,
     pub(super) shard: Shard,
     pub(super) base: Scenario,
@@ -211,6 +212,7 @@ impl Sweep {
             failures_per_year: failures_per_year.unwrap_or(FAILURES_PER_YEAR),
             world: servers.world_instead_of(options.world),
             programs: servers.client_hashes(),
+            baselines: Baselines::default(),
             servers,
             jobs: options.jobs,
             shard: options.shard,

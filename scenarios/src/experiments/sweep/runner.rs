@@ -8,10 +8,10 @@ use redrill_reports::sweep::{
     Axis, AxisValue, Configuration, Faults, Kind, NODE_TIMEOUT, SCHEMA_VERSION,
     Sweep as SweepResult, SweepData, table,
 };
+use redrill_sim::RunError;
 use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::caveat::Bearing;
 use redrill_sim::trace::SIMULATION;
-use redrill_sim::{RunError, run};
 
 use super::journal::{Finished, JournalError};
 use super::limits::has_own_limits;
@@ -198,7 +198,7 @@ impl Sweep {
                 scenario,
                 seed,
                 &|_| (),
-                run(scenario, seed, self.world),
+                self.baselines.run(scenario, seed, self.world),
                 &command,
                 &|_| (),
             )

@@ -2,13 +2,8 @@
 
 use std::fmt;
 
-use redrill_sim::judge::programs::Patterns;
+use redrill_sim::judge::programs::{Harm, Patterns};
 use redrill_sim::log::attempt::Attempt;
-
-/// Parts of the names of commands that have another effect if they run twice.
-const NOT_IDEMPOTENT: [&str; 9] = [
-    "INCR", "DECR", "PUSH", "POP", "MOVE", "APPEND", "XADD", "EVAL", "FCALL",
-];
 
 /// Commands that probably come from the same line of a program. The riskiest kind is the least.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -66,9 +61,7 @@ impl Risk {
                 Self::Declined
             }
             Some(_) if attempt.expires_ms.is_some() => Self::Expires,
-            Some(_) if NOT_IDEMPOTENT.iter().any(|part| command.contains(part)) => {
-                Self::NotIdempotent
-            }
+            Some(_) if Harm::of(attempt).is_some() => Self::NotIdempotent,
             Some(_) => Self::Write,
         }
     }

@@ -21,7 +21,7 @@ use std::sync::OnceLock;
 
 use redrill_reports::measures::programs::{Problem, ProgramResult, worst};
 use redrill_reports::summary::{Issue, RunSummary};
-use redrill_sim::scenario::{Measure, Scenario};
+use redrill_sim::scenario::Measure;
 use redrill_sim::trace::Trace;
 use toml::{Table, Value};
 
@@ -34,7 +34,7 @@ pub use tried::{TriedFaults, TriedPairs};
 use super::case::Case;
 use crate::builder::Drill;
 use crate::drill::stand_ins::replace_passwords;
-use crate::drill::{DrillFile, InvalidDrill};
+use crate::drill::{DrillFile, InvalidDrill, program_tables};
 use crate::run::servers::RealServers;
 use targets::Targets;
 
@@ -85,7 +85,8 @@ impl ProgramHunt {
         if scenario.steps.is_empty() {
             base.entry("duration").or_insert(DURATION.into());
         }
-        base.insert("program".into(), placed_programs(scenario));
+        // Steps can name only the programs that the drill lists.
+        base.insert("program".into(), program_tables(scenario));
         Self { drill, base }
     }
 
@@ -188,22 +189,6 @@ impl ProgramHunt {
     }
 }
 
-/// Steps can name only the programs that the drill lists.
-fn placed_programs(scenario: &Scenario) -> Value {
-    let programs = scenario.workload.clients.iter().filter(|it| it.is_program);
-    let tables = programs.map(|it| {
-        let mut keys = table([("name", it.name.as_str().into())]);
-        if it.zone > 0 {
-            keys.insert(
-                "zone".into(),
-                scenario.cluster.zones[it.zone].as_str().into(),
-            );
-        }
-        Value::from(keys)
-    });
-    Value::Array(tables.collect())
-}
-
 fn table<const N: usize>(entries: [(&str, Value); N]) -> Table {
     Table::from_iter(entries.map(|(key, value)| (key.to_owned(), value)))
 }
@@ -229,6 +214,7 @@ fn doubt_of_survival(run: &RunSummary) -> Option<String> {
         Issue::RefusedReplica
         | Issue::UnexpectedLoss(_)
         | Issue::Caveat(_)
+        | Issue::Untested(_)
         | Issue::UnexpectedOutage(_)
         | Issue::Step(..)
         | Issue::Limit(_)

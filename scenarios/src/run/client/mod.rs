@@ -102,6 +102,12 @@ impl Cluster {
         self.0.is_over()
     }
 
+    /// Whether this run is the baseline, which has no faults and comes before all seeds.
+    #[must_use]
+    pub const fn is_without_faults(&self) -> bool {
+        self.0.is_baseline()
+    }
+
     /// The seed of the run, for random decisions that have to be repeatable.
     #[must_use]
     pub const fn seed(&self) -> u64 {
@@ -129,6 +135,7 @@ pub(crate) fn add(scenario: &mut Scenario, name: &str, zone: Option<usize>, give
     let own = clients
         .iter()
         .position(|it| has_free && it.is_program && it.name == name);
-    let placed = own.map(|index| clients.remove(index).zone);
-    clients.push(program_spec(name, zone.or(placed).unwrap_or(0)));
+    let mut spec = own.map_or_else(|| program_spec(name, 0), |index| clients.remove(index));
+    spec.zone = zone.unwrap_or(spec.zone);
+    clients.push(spec);
 }

@@ -2,11 +2,13 @@
 
 use std::backtrace::Backtrace;
 use std::io::{self, Write};
-use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
+use std::panic::PanicHookInfo;
+use std::thread;
 
 use redrill_hooks::signals::end_with_input;
 use redrill_hooks::sockets::confine_process;
 use redrill_sim::panics;
+use redrill_sim::run::ENDLESS;
 
 use super::ProgramCluster;
 
@@ -20,8 +22,11 @@ pub(crate) const REDIRECTS: &str = "REDRILL_REDIRECTS";
 const FAILED: i32 = 1;
 const PANICKED: i32 = 101;
 
+/// As much as a main thread has.
+const STACK_BYTES: usize = 8 << 20;
+
 /// Returns the exit code.
-pub(super) fn main(code: &dyn Fn(ProgramCluster, &str) -> Option<String>) -> i32 {
+pub(super) fn main(code: &(dyn Fn(ProgramCluster, &str) -> Option<String> + Sync)) -> i32 {
     std::panic::set_hook(Box::new(exit_on_panic));
     let variable = |name: &str| std::env::var(name).unwrap_or_default();
     if let Ok(redirects) = serde_json::from_str(&variable(REDIRECTS)) {
@@ -33,8 +38,24 @@ pub(super) fn main(code: &dyn Fn(ProgramCluster, &str) -> Option<String>) -> i32
         }
     }
     let cluster = ProgramCluster::of_process(&variable);
+    if variable(ENDLESS).is_empty()
+        && let Err(error) = cluster.end_by_signal()
+    {
+        print(&format!("Error: cannot handle SIGTERM: {error}\n"));
+        return FAILED;
+    }
+    // A signal goes to the first thread. That only waits, so `SIGTERM` interrupts no system call of the code.
+    let returned = thread::scope(|scope| {
+        let thread = thread::Builder::new()
+            .name("main".to_owned())
+            .stack_size(STACK_BYTES);
+        match thread.spawn_scoped(scope, || code(cluster, &variable(VALUE))) {
+            Ok(thread) => thread.join(),
+            Err(error) => Ok(Some(format!("cannot start a thread: {error}"))),
+        }
+    });
     // The code may replace our hook.
-    match catch_unwind(AssertUnwindSafe(|| code(cluster, &variable(VALUE)))) {
+    match returned {
         Ok(None) => 0,
         Ok(Some(error)) => {
             print(&format!("Error: {error}\n"));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::{Mutex, PoisonError};
 
 use redrill_hooks::signals::note_termination;
 use redrill_sim::log::messages;
@@ -22,7 +22,6 @@ struct Shared {
     /// Otherwise it is a thread of the test, which gets no signal.
     is_process: bool,
     is_over: AtomicBool,
-    has_asked: Once,
     is_without_faults: bool,
     /// Only of a thread. A process holds the lock while it prints its value.
     value: Mutex<Option<String>>,
@@ -63,17 +62,10 @@ impl ProgramCluster {
         self.0.addresses.split(',').collect()
     }
 
-    /// Whether the drill is over. Code that has called this must then return within 30 s, and can check its data first. Other
-    /// code is ended by `SIGTERM` after that.
+    /// Whether the drill is over. Code that is not [endless](crate::Drill::endless) must then return within 30 s, and can check
+    /// its data first.
     #[must_use]
     pub fn is_over(&self) -> bool {
-        self.0.has_asked.call_once(|| {
-            if self.0.is_process {
-                // If this fails, the signal ends the process, and the result says so.
-                let _ = note_termination(&self.0.is_over);
-                print(&messages::asking_for_end());
-            }
-        });
         self.0.is_over.load(Ordering::Relaxed)
     }
 
@@ -105,7 +97,7 @@ impl ProgramCluster {
         }
     }
 
-    /// Whether this run has no faults, and only serves a comparison with the one before it. Write no files of results then.
+    /// Whether this run is the baseline, which has no faults and comes before all seeds.
     #[must_use]
     pub const fn is_without_faults(&self) -> bool {
         self.0.is_without_faults
@@ -132,7 +124,6 @@ impl ProgramCluster {
             seed: variable("REDRILL_SEED").parse().unwrap_or_default(),
             is_process,
             is_over: AtomicBool::new(false),
-            has_asked: Once::new(),
             is_without_faults: !variable(WITHOUT_FAULTS).is_empty(),
             value: Mutex::default(),
         })))
@@ -147,9 +138,13 @@ impl ProgramCluster {
             .clone()
     }
 
-    /// Tells a thread that the drill is over. Returns whether its code asks for that.
-    pub(crate) fn end(&self) -> bool {
+    /// Tells a thread that the drill is over.
+    pub(crate) fn end(&self) {
         self.0.is_over.store(true, Ordering::Relaxed);
-        self.0.has_asked.is_completed()
+    }
+
+    /// From now on, `SIGTERM` tells a process that the drill is over.
+    pub(super) fn end_by_signal(self) -> std::io::Result<()> {
+        note_termination(&self.0.is_over)
     }
 }

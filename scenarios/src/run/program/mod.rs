@@ -18,8 +18,8 @@ use std::sync::Arc;
 
 use redrill_hooks::entry;
 use redrill_sim::program::Role;
-use redrill_sim::scenario::Scenario;
 use redrill_sim::scenario::servers::Launch;
+use redrill_sim::scenario::{Origin, Scenario};
 use serde::de::DeserializeOwned;
 
 pub(crate) use self::child::REDIRECTS;
@@ -67,6 +67,11 @@ impl Function {
 
     /// Lets the last client run it. That moves before the programs that are no processes, as the worlds expect.
     pub(crate) fn add_to(&self, scenario: &mut Scenario) {
+        let clients = &mut scenario.workload.clients;
+        clients.retain(|client| scenario.has_workload || client.is_program);
+        if let Some(last) = clients.last_mut() {
+            last.program.origin = Origin::Function;
+        }
         let first_task = scenario.program_clients().nth(scenario.processes.len());
         if let Some(first) = first_task {
             scenario.workload.clients[first.into()..].rotate_right(1);

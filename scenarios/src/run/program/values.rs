@@ -8,22 +8,26 @@ use serde::de::DeserializeOwned;
 
 use crate::run::outcome::Outcome;
 
-/// Why a run has no value of a program.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("seed {seed} has no value of {program}: {why}")]
-pub struct NoValue {
-    seed: u64,
-    program: String,
-    why: String,
-}
+/// Why there is no value of a program.
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct NoValue(String);
+
+redrill_sim::debug_as_display!(NoValue);
 
 impl Outcome {
-    /// The last value that a program has [handed over](crate::ProgramCluster::hand_over) in each run, by seed. A run
-    /// without faults never replaces it.
+    /// The last value that a program has [handed over](crate::ProgramCluster::hand_over) in each run, by seed.
     ///
     /// # Errors
-    /// [`NoValue`] for the first run that has none, or one of another type.
-    pub fn values<T: DeserializeOwned>(&self, program: &str) -> Result<BTreeMap<u64, T>, NoValue> {
+    /// [`NoValue`] with the result if the drill has not passed, or for the first run that has none, or one of another type.
+    pub fn values<T: DeserializeOwned>(
+        &self,
+        program: impl AsRef<str>,
+    ) -> Result<BTreeMap<u64, T>, NoValue> {
+        let program = program.as_ref();
+        if !self.passed() {
+            return Err(NoValue(self.to_string()));
+        }
         let each = self.summary.runs.iter().map(|run| {
             let mut programs = run.measures.iter().flat_map(|measures| &measures.programs);
             let read = match programs.find(|result| result.name == program) {
@@ -33,10 +37,11 @@ impl Outcome {
                     Some(json) => serde_json::from_str(json).map_err(|error| error.to_string()),
                 },
             };
-            let no_value = |why| NoValue {
-                seed: run.seed,
-                program: program.to_owned(),
-                why,
+            let no_value = |why| {
+                NoValue(format!(
+                    "seed {} has no value of {program}: {why}",
+                    run.seed
+                ))
             };
             Ok((run.seed, read.map_err(no_value)?))
         });

@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 const SECOND: Duration = Duration::from_secs(1);
 
 fn one_master(keys: &str) -> Drill {
-    Drill::parse(&format!(
+    Drill::parse(format!(
         "cluster = {{ masters = 1, replicas-per-master = 0 }}\n{keys}"
     ))
     .unwrap()
@@ -137,15 +137,12 @@ fn the_test_gets_the_last_value_of_the_run_with_faults() {
     let drill = Drill::parse(text).unwrap().program("shop", |cluster| {
         cluster.hand_over(&(true, "an early value"));
         while !cluster.is_over() {
-            // While this hangs, its writes pause. That makes redrill compare.
             let _ = send(cluster.addresses()[1], "PING");
             write(cluster);
         }
         cluster.hand_over(&(cluster.is_without_faults(), "long ".repeat(9000)));
     });
     for outcome in both(drill.seed(3)) {
-        let text = one_line(outcome.assert_valid());
-        assert!(text.contains("shop also ran without faults"), "{text}");
         let values = outcome.values::<(bool, String)>("shop").unwrap();
         assert_eq!(values, [(3, (false, "long ".repeat(9000)))].into());
         assert!(outcome.values::<u8>("shop").is_err() && outcome.values::<()>("mail").is_err());
@@ -153,25 +150,27 @@ fn the_test_gets_the_last_value_of_the_run_with_faults() {
 }
 
 #[test]
-fn a_program_can_tell_the_run_without_faults() {
+fn one_baseline_comes_first_and_serves_all_seeds() {
     let folder = tempfile::tempdir().unwrap();
     let keys = "duration = '4s'\nstep = [{ at = '1s', stall = 'm1', for = '1500ms' }]";
     let drill =
         one_master(keys).program_with("shop", folder.path().to_owned(), |cluster, folder| {
-            while !cluster.is_over() {
-                let _ = send(cluster.addresses()[0], "PING");
-                write(cluster);
-            }
-            let mut options = std::fs::File::options();
-            let mut runs = options
+            let mut runs = std::fs::File::options()
                 .create(true)
                 .append(true)
                 .open(folder.join("runs"))?;
-            write!(runs, "{} ", cluster.is_without_faults())
+            runs.write_all(format!("{} ", cluster.is_without_faults()).as_bytes())?;
+            work(cluster);
+            io::Result::Ok(())
         });
-    drill.run().unwrap().assert_valid();
+    let outcome = drill.clone().seeds(0..3).run().unwrap();
     let runs = std::fs::read_to_string(folder.path().join("runs")).unwrap();
-    assert_eq!(runs, "false true ");
+    assert_eq!(runs, "true false false false ");
+    let alone = drill.seed(2).run().unwrap();
+    assert_eq!(
+        outcome.assert_valid().summary.runs[2].trace_hash,
+        alone.summary.runs[0].trace_hash
+    );
 }
 
 #[test]
@@ -190,6 +189,7 @@ fn a_driver_checks_through_its_service_before_that_is_ended() {
             }
             Ok(())
         })
+        .endless()
         .program_with("driver", free.to_string(), |cluster, address| {
             while !cluster.is_over() {
                 let _ = send(&address, "order");
@@ -308,22 +308,106 @@ fn steps_pause_kill_and_start_the_process() {
 }
 
 #[test]
-fn an_endless_loop_passes_but_a_program_that_lacked_time_does_not() {
-    let drill = one_master("duration = '1s'\nworkload.clients = []");
+fn code_that_is_not_endless_must_return_and_its_checks_run() {
+    let drill = one_master("duration = '1s'");
     let endless = drill.clone().program("shop", |cluster| {
         loop {
             write(cluster);
             sleep(SECOND);
         }
     });
-    for outcome in both(endless) {
+    fails_with(&endless.run().unwrap(), &["call endless()"]);
+    // It never asks whether the drill is over.
+    let long = drill.program("shop", |cluster| {
+        (0..40).for_each(|_| write(cluster));
+        Err::<(), _>("jobs are missing")
+    });
+    for outcome in both(long) {
+        fails_with(&outcome, &["jobs are missing"]);
         assert!(
-            one_line(outcome.assert_valid()).contains("gave no verdict"),
-            "{outcome}"
+            outcome
+                .values::<()>("shop")
+                .unwrap_err()
+                .to_string()
+                .contains("jobs are missing")
         );
     }
-    let long = drill.program("shop", |cluster| (0..200).for_each(|_| write(cluster)));
-    fails_with(&long.run().unwrap(), &["wait_for_program(\"shop\")"]);
+}
+
+#[test]
+fn the_end_of_the_drill_interrupts_no_blocking_read() {
+    let drill = one_master("duration = '1250ms'").program("shop", |cluster| {
+        let mut stream = TcpStream::connect(cluster.addresses()[0])?;
+        stream.set_read_timeout(Some(SECOND))?;
+        while !cluster.is_over() {
+            stream.write_all(b"BLPOP jobs 0.5\r\n")?;
+            assert!(io::Read::read(&mut stream, &mut [0; 99])? > 0);
+        }
+        io::Result::Ok(())
+    });
+    for outcome in both(drill) {
+        outcome.assert_valid();
+    }
+}
+
+#[test]
+fn a_script_finds_only_the_keys_of_its_program_and_gets_their_bytes() {
+    let drill = one_master("").program("shop", |cluster| {
+        send(cluster.addresses()[0], r#"SET orders "\x92\x01""#)
+    });
+    let drill = drill.script(|cluster| {
+        cluster.wait_for_program("shop")?;
+        cluster.advance(SECOND);
+        assert_eq!(cluster.command(cluster.master_of("orders"), "DBSIZE")?, 1);
+        assert_eq!(
+            cluster.command("m1", "GET orders")?.as_bytes(),
+            Some(&b"\x92\x01"[..])
+        );
+        Ok(())
+    });
+    drill.run().unwrap().assert_valid();
+}
+
+#[test]
+fn a_test_in_which_no_fault_hits_its_program_is_inconclusive() {
+    let keys = "duration = '3s'\nconfig.cluster-require-full-coverage = 'no'";
+    // `orders` is on m1.
+    for (step, program, passes) in [
+        ("stall = 'm3'", "", false),
+        ("stall = 'm1'", "", true),
+        ("stall = 'm3', optional = true", "", true),
+        ("stall = 'm3'", ", optional = true", true),
+    ] {
+        let text = format!(
+            "{keys}\nprogram = [{{ name = 'shop'{program} }}]\nstep = [{{ at = '1s', for = '1s', {step} }}]"
+        );
+        let outcome = Drill::parse(text)
+            .unwrap()
+            .program("shop", work)
+            .run()
+            .unwrap();
+        assert_eq!(outcome.passed(), passes, "{step}{program}: {outcome}");
+        assert_eq!(
+            one_line(&outcome).contains("add optional = true"),
+            !passes,
+            "{outcome}"
+        );
+        assert_eq!(outcome.summary.junit().unwrap().contains("<error"), !passes);
+    }
+}
+
+#[test]
+#[ignore = "long"]
+fn a_program_that_spins_fails_its_run() {
+    let drill = one_master("duration = '1s'").program("shop", |_| -> () {
+        loop {
+            std::hint::spin_loop();
+        }
+    });
+    fails_with(
+        &drill.seed(4).run().unwrap(),
+        &["computed for many seconds", "REDRILL_SEED=4 "],
+    );
 }
 
 #[test]

@@ -155,12 +155,12 @@ fn every_tactic_writes_a_drill_that_hits_its_target() {
 #[test]
 fn a_hunt_says_what_it_cannot_check() {
     let drill = drill("").client("shop", |cluster| async move {
-        let _ = Link::to(0, &cluster).send("SUBSCRIBE news").await;
+        let _ = Link::to(0, &cluster).send("MONITOR").await;
     });
     assert!(
         hunt(&drill, 1)
             .1
-            .contains("of shop succeeded. Not checked: whether shop receives")
+            .contains("of shop succeeded. Not checked: a connection of shop")
     );
 }
 

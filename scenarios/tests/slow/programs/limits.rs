@@ -47,7 +47,7 @@ async fn hang(cluster: Cluster, like_pool: bool) -> Duration {
 }
 
 fn hanging(keys: &str) -> Drill {
-    Drill::parse(&format!("{START}\n{keys}"))
+    Drill::parse(format!("{START}\n{keys}"))
         .unwrap()
         .client("shop", |cluster| async {
             hang(cluster, false).await;
@@ -76,7 +76,7 @@ proptest! {
         let keys = format!("expect.client.shop.write-gap = 'max < 1s'\nstep = [{{ at = '1s', {fault}, for = '{lasts_ms}ms' }}]");
         let gaps = Arc::new(Mutex::new(Vec::new()));
         let own = Arc::clone(&gaps);
-        let drill = Drill::parse(&format!("{START}\n{keys}"))?.client("shop", move |cluster| {
+        let drill = Drill::parse(format!("{START}\n{keys}"))?.client("shop", move |cluster| {
             let own = Arc::clone(&own);
             async move {
                 let gap = hang(cluster, like_pool).await;
@@ -84,7 +84,7 @@ proptest! {
             }
         });
         let outcome = drill.seed(seed).simulate(&|_| ())?;
-        let own_ms = gaps.lock().unwrap()[0];
+        let own_ms = *gaps.lock().unwrap().last().unwrap();
         // Less than a second without an operation is no gap, and neither is the sleep of the program.
         let error_ms = if !like_pool { 50.0 } else if own_ms < 1000.0 { own_ms } else { 170.0 };
         prop_assert!((measured(&outcome)[0] - own_ms).abs() < error_ms, "{own_ms} ms: {outcome}");
@@ -96,7 +96,7 @@ fn a_dead_seed_node_holds_up_a_new_process_but_a_health_check_holds_up_nothing()
     let keys = "expect.client.shop = { write-gap = 'max < 1s', write-unavailability = 'max < 1s' }
         step = [{ at = '1s', crash = 'r3', restart-after = '9s' }, { at = '2s', restart = 'shop' }]";
     for needs_seed in [true, false] {
-        let drill = Drill::parse(&format!("{START}\n{keys}")).unwrap().client(
+        let drill = Drill::parse(format!("{START}\n{keys}")).unwrap().client(
             "shop",
             move |cluster| async move {
                 let (mut master, mut seed) = (Link::to(0, &cluster), Link::to(5, &cluster));
@@ -181,7 +181,7 @@ async fn hold_back(cluster: Cluster, holds_for_ms: u64) {
 
 fn with_crash(limit: &str) -> Drill {
     let step = "step = [{ at = '5s', crash = 'm1' }]";
-    Drill::parse(&format!("{START}\n{step}\nexpect.client.shop.{limit}")).unwrap()
+    Drill::parse(format!("{START}\n{step}\nexpect.client.shop.{limit}")).unwrap()
 }
 
 #[test]
@@ -237,7 +237,7 @@ fn the_gap_of_a_slow_writer_begins_with_its_last_success() {
 #[test]
 fn a_gap_that_rare_writes_show_only_in_part_meets_a_limit_above_the_time_between_two_of_them() {
     for (limit, wanted) in [("20s", Met), ("3500ms", NotEnoughData)] {
-        let drill = Drill::parse(&format!(
+        let drill = Drill::parse(format!(
             "duration = '30s'
             config.cluster-node-timeout = 2000
             workload.clients = {{ count = 1, rate = '5/s' }}
@@ -255,7 +255,7 @@ fn only_a_redirect_that_is_never_followed_is_a_failed_operation() {
     let keys = "step = [{ at = '1s', run = 'CLUSTER FAILOVER', on = 'r1' }, { at = '9s', run = 'CLUSTER FAILOVER', on = 'm1' }]
         expect.client.shop.failed-operations = 'max <= 0%'";
     for (follows, wanted) in [(true, Met), (false, Missed)] {
-        let drill = Drill::parse(&format!("{START}\n{keys}")).unwrap();
+        let drill = Drill::parse(format!("{START}\n{keys}")).unwrap();
         let drill = drill.client("shop", move |cluster| async move {
             let mut links = [0, 3].map(|node| Link::to(node, &cluster));
             while !cluster.is_over() {
@@ -321,7 +321,7 @@ fn a_wrong_subject_is_refused_with_the_way_out() {
         ("client.write-gap", "need a table with its name"),
         ("client.shop.write-gap", "names no client of this run"),
     ] {
-        let error = match Drill::parse(&format!("expect.{limit} = 'max < 1s'")) {
+        let error = match Drill::parse(format!("expect.{limit} = 'max < 1s'")) {
             Ok(drill) => drill.run().unwrap_err().to_string(),
             Err(invalid) => invalid.to_string(),
         };

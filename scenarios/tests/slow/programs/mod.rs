@@ -4,6 +4,7 @@ mod functions;
 mod hunts;
 mod limits;
 pub(crate) mod own_figures;
+mod planted;
 mod real_sockets;
 mod repeats;
 mod results;
@@ -25,7 +26,7 @@ use tokio::time::{sleep, timeout};
 fn drill(rest: &str) -> Drill {
     let start = "duration = '4s'\nconverge-within = '4s'\ncluster = { masters = 1, replicas-per-master = 0 }\n\
                  workload.clients = []\nprogram = [{ name = 'shop' }]";
-    Drill::parse(&format!("{start}\n{rest}")).unwrap()
+    Drill::parse(format!("{start}\n{rest}")).unwrap()
 }
 
 /// The result of seed 0, and its page.

@@ -109,8 +109,9 @@ fn text(summary: &Summary) -> String {
 }
 
 /// For the list of all sentences.
-pub(crate) fn examples() -> [Summary; 10] {
+pub(crate) fn examples() -> [Summary; 11] {
     [
+        locking(false),
         impatient(true),
         paused("GET", false),
         paused("GET", true),
@@ -212,24 +213,30 @@ fn a_reply_that_a_program_may_have_given_up_is_neither_a_success_nor_a_loss() {
     }
 }
 
+/// A lock of 2.5 s is taken once after the fault, or all the time.
+fn locking(is_always_long: bool) -> Summary {
+    let text = "duration = '9s'\nworkload.clients = []\nstep = [{ at = '3s', crash = 'r2' }]";
+    let locker = move |cluster: Cluster| async move {
+        let (mut link, started) = (Link::to(0, &cluster), Instant::now());
+        while !cluster.is_over() {
+            let is_late = (3500..3700).contains(&started.elapsed().as_millis())
+                && !cluster.is_without_faults();
+            let lasts_ms = if is_late || is_always_long { 2500 } else { 50 };
+            let _ = link.send(&format!("SET orders 1 NX PX {lasts_ms}")).await;
+            pause(100).await;
+        }
+    };
+    let drill = Drill::parse(text).unwrap().client("shop", locker);
+    drill.simulate(&|_| ()).unwrap().summary
+}
+
 #[test]
-fn a_lock_that_is_refused_for_long_is_told_only_if_that_is_new() {
-    // A lock of 2.5 s is taken once at this time, or again and again.
-    for (from_ms, to_ms, is_told) in [(3500, 3700, true), (0, 9000, false)] {
-        let text = "duration = '7s'\nworkload.clients = []\nstep = [{ at = '3s', crash = 'r2' }]";
-        let locker = move |cluster: Cluster| async move {
-            let (mut link, started) = (Link::to(0, &cluster), Instant::now());
-            while !cluster.is_over() {
-                let is_long = (from_ms..to_ms).contains(&started.elapsed().as_millis());
-                let lasts_ms = if is_long { 2500 } else { 50 };
-                let _ = link.send(&format!("SET orders 1 NX PX {lasts_ms}")).await;
-                pause(100).await;
-            }
-        };
-        let drill = Drill::parse(text).unwrap().client("shop", locker);
-        let text = self::text(&drill.simulate(&|_| ()).unwrap().summary);
-        let told = "each `SET orders` got nil for 2.";
-        assert_eq!(text.contains(told), is_told, "{text}");
+fn a_lock_that_is_refused_for_long_is_a_gap_only_if_that_is_new() {
+    for is_always_long in [false, true] {
+        let text = text(&locking(is_always_long));
+        let told = "SET orders of shop had no success for 2.";
+        assert_eq!(text.contains(told), !is_always_long, "{text}");
+        assert!(is_always_long || !text.contains("what-helps"), "{text}");
     }
 }
 

@@ -27,7 +27,7 @@ impl RealServer {
             "{{ name = 'm1', address = '{}', slots = '0-16383' }}",
             self.address()
         );
-        Drill::parse(&format!("duration = '1s'\ncluster.node = [{node}]")).unwrap()
+        Drill::parse(format!("duration = '1s'\ncluster.node = [{node}]")).unwrap()
     }
 
     pub(super) fn was_reached(&self) -> bool {

@@ -84,6 +84,12 @@ fn a_limit_is_missed_by_a_retry_undecided_by_a_possible_one_and_met_by_a_harmles
             Some("shop applied 1 write twice. `RPUSH orders` went to m1 at"),
         ),
         (
+            "ZADD orders INCR 1 user#",
+            DrillOutcome::ExpectationMissed,
+            Some("shop applied 1 write twice. `ZADD orders` went to m1 at"),
+        ),
+        ("ZADD orders 1 user#", DrillOutcome::Pass, None),
+        (
             "XADD orders * id #",
             DrillOutcome::ExpectationMissed,
             Some("give each write an id"),

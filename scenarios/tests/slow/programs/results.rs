@@ -168,7 +168,8 @@ fn a_program_that_sends_nothing_after_its_restart_is_no_pass() {
     let drill = drill("step = [{ at = '1s', crash = 'shop', restart-after = '1s' }]");
     let has_run = std::sync::atomic::AtomicBool::new(false);
     let (result, page) = run(&drill.client("shop", move |cluster| {
-        let is_stale = has_run.swap(true, std::sync::atomic::Ordering::Relaxed);
+        let is_stale = !cluster.is_without_faults()
+            && has_run.swap(true, std::sync::atomic::Ordering::Relaxed);
         async move {
             while is_stale && !cluster.is_over() {
                 pause(100).await;
@@ -176,8 +177,8 @@ fn a_program_that_sends_nothing_after_its_restart_is_no_pass() {
             count(cluster, 100).await;
         }
     }));
-    assert_eq!(result.outcome(), Inconclusive);
-    assert!(page.contains("sent no command after it was started again"));
+    assert_eq!(result.outcome(), ExpectationMissed);
+    assert!(page.contains("INCR orders never worked again"));
 }
 
 #[test]
@@ -201,7 +202,7 @@ fn a_program_that_ends_after_a_failed_attempt_is_no_pass() {
     };
     assert_eq!(
         run(&drill(CUT).client("shop", until_error)).0.outcome(),
-        Inconclusive
+        ExpectationMissed
     );
 }
 
@@ -219,7 +220,7 @@ fn a_program_that_has_lost_one_shard_has_failed_although_it_works_with_another()
     });
     let (result, _) = run(&drill);
     assert_eq!(result.outcome(), ExpectationMissed);
-    assert!(result.client_errors[0].contains("with the slots of m1"));
+    assert!(result.client_errors[0].contains("INCR b never worked again"));
 }
 
 #[test]
@@ -246,15 +247,19 @@ fn refused_connections_count_as_failures_and_as_unavailable() {
 }
 
 #[test]
-fn a_subscription_is_not_checked() {
-    // Neither has exactly one reply.
-    for command in ["SUBSCRIBE news", "UNSUBSCRIBE news"] {
-        let drill = drill("").client("shop", move |cluster| async move {
-            Link::to(0, &cluster).send(command).await.map(drop)
-        });
-        let (result, page) = run(&drill);
-        assert_eq!(result.outcome(), Pass);
-        assert!(page.contains("Not checked: whether shop receives its Pub/Sub messages."));
+fn a_drill_can_exempt_a_kind_of_command_by_the_name_that_the_result_gives() {
+    let stops = with_change_of_commands(&["GET b", "INCR b"], &["GET b"]);
+    assert!(run(&stops).0.client_errors[0].contains("add may-stop = [\"INCR b\"]"));
+    for (kind, wanted) in [
+        ("INCR b", Pass),
+        ("incr", Pass),
+        ("INCR c", ExpectationMissed),
+        ("GET", ExpectationMissed),
+    ] {
+        let drill = stops.clone().set(format!(
+            "program=[{{ name = 'shop', may-stop = '{kind}' }}]"
+        ));
+        assert_eq!(run(&drill.unwrap()).0.outcome(), wanted, "{kind}");
     }
 }
 
@@ -324,7 +329,7 @@ fn a_kind_of_command_that_stops_silently_is_a_failure_also_in_the_saved_log() {
     });
     let error = outcome.unwrap().summary.runs[0].client_errors.concat();
     assert!(
-        error.contains("INCR with the slots of m1 never worked again")
+        error.contains("INCR b never worked again")
             && error.contains("kept working in a run without faults"),
         "{error}"
     );
@@ -343,7 +348,10 @@ fn a_health_check_with_the_same_command_and_shard_does_not_hide_a_dead_worker() 
         .concat()
     };
     let hidden = errors(&["INCR health{b}"]);
-    assert!(hidden.contains("INCR order never worked again"), "{hidden}");
+    assert!(
+        hidden.contains("INCR order:b never worked again"),
+        "{hidden}"
+    );
     assert_eq!(errors(&["INCR order{b}", "INCR health{b}"]), "");
 }
 
@@ -383,7 +391,7 @@ fn a_worker_may_wait_for_ever_but_not_on_a_host_that_has_lost_power() {
     let error =
         outcome("step = [{ at = '1s', crash = 'm1', how = 'power-off', restart-after = '100ms' }]");
     assert!(
-        error.contains("BLPOP with the slots of m1 never worked again"),
+        error.contains("BLPOP jobs did not work at the end"),
         "{error}"
     );
 }
@@ -422,14 +430,14 @@ fn a_publisher_does_not_hide_that_its_subscriber_is_stuck() {
             });
         run(&drill).0.client_errors.concat()
     };
-    assert!(errors(true).contains("SUBSCRIBE never worked again"));
+    assert!(errors(true).contains("SUBSCRIBE did not work at the end"));
     assert_eq!(errors(false), "");
 }
 
 /// m1 is gone from 3 s on. The program sends `INCR b` only to m1, at these tenths of a second, and `INCR a` to m3 all the time.
 /// A health check also connects to m1.
 fn with_gone_node(has_health_check: bool, is_due: fn(u64) -> bool) -> RunSummary {
-    let text = "duration = '12s'\nconverge-within = '4s'\nworkload.clients = []\ncluster.masters = 3\n\
+    let text = "duration = '12s'\nconverge-within = '8s'\nworkload.clients = []\ncluster.masters = 3\n\
                 config = { cluster-node-timeout = 500, repl-diskless-sync-delay = 0 }\n\
                 step = [{ at = '3s', crash = 'm1', returns = 'never' }]";
     let shop = move |cluster: Cluster| async move {
@@ -457,20 +465,13 @@ fn a_refused_health_check_holds_up_no_command_that_was_not_due() {
 }
 
 #[test]
-fn a_refused_connect_holds_up_a_rare_command_only_at_the_time_at_which_it_comes_without_faults() {
-    let is_due = |tick| tick % 48 == 0;
-    let errors = with_gone_node(false, is_due).client_errors.concat();
-    assert!(
-        errors.contains("INCR with the slots of m1 never worked again"),
-        "{errors}"
-    );
-    let hidden = with_gone_node(true, is_due);
-    assert_eq!(hidden.outcome(), Pass);
-    let notes = hidden.measures.unwrap().programs[0].notes.concat();
-    assert!(
-        notes.contains("Not checked: whether shop sends INCR"),
-        "{notes}"
-    );
+fn a_health_check_does_not_hide_a_rare_command_that_only_tries_its_dead_node() {
+    for has_health_check in [false, true] {
+        let errors = with_gone_node(has_health_check, |tick| tick % 20 == 0)
+            .client_errors
+            .concat();
+        assert!(errors.contains("INCR b never worked again"), "{errors}");
+    }
 }
 
 #[test]
@@ -504,7 +505,7 @@ fn the_worker_of_one_queue_does_not_hide_that_of_another() {
     };
     let hidden = errors(&["BLPOP queue:sms{b} 0.01"]);
     assert!(
-        hidden.contains("BLPOP queue:mail{b} never worked again"),
+        hidden.contains("BLPOP queue:mail:b never worked again"),
         "{hidden}"
     );
 }
@@ -614,9 +615,7 @@ fn junit_has_a_skipped_case_only_for_commands_that_were_not_checked() {
         });
         drill.simulate(&|_| ()).unwrap().summary.junit().unwrap()
     };
-    assert!(
-        junit("SUBSCRIBE news").contains("<skipped message=\"Not checked: whether shop receives")
-    );
+    assert!(junit("MONITOR").contains("<skipped message=\"Not checked: a connection of shop"));
     assert!(!junit("INCR orders").contains("<skipped"));
 }
 

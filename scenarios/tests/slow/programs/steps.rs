@@ -15,7 +15,12 @@ fn lives(step: &str) -> Vec<Vec<u128>> {
         "expect.loss = 'any'\nstep = [{{ at = '1050ms', {step} }}]"
     ))
     .client("shop", move |cluster| {
-        let (lives, own) = (Arc::clone(&shared), cluster.clone());
+        let lives = if cluster.is_without_faults() {
+            Arc::default()
+        } else {
+            Arc::clone(&shared)
+        };
+        let own = cluster.clone();
         let life = lives.lock().unwrap().len();
         lives.lock().unwrap().push(Vec::new());
         async move {

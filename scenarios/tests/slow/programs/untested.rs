@@ -11,7 +11,7 @@ use crate::one_line;
 /// `orders` is on m1, and `cart` is not.
 fn killing_m1(limits: &str) -> Drill {
     let start = "config.cluster-node-timeout = 1000\nworkload.clients = []\nstep = [{ at = '2s', crash = 'm1' }]";
-    Drill::parse(&format!("{start}\n{limits}")).unwrap()
+    Drill::parse(format!("{start}\n{limits}")).unwrap()
 }
 
 /// It asks these nodes in turn.
@@ -69,9 +69,10 @@ fn a_fault_of_a_replica_tests_only_a_program_that_uses_its_shard() {
 
 #[test]
 fn a_passing_test_warns_only_if_no_fault_hit_a_shard_of_its_program() {
-    for (key, warns) in [("cart", true), ("orders", false)] {
-        let drill = killing_m1("duration = '8s'").client("seeds", write_once);
-        let drill = drill.client("shop", move |cluster| write(cluster, key, &[0, 1, 2, 3]));
+    for (key, nodes, warns) in [("cart", &[1, 2][..], true), ("orders", &[0, 3], false)] {
+        let drill = killing_m1("duration = '8s'\nconfig.cluster-require-full-coverage = 'no'")
+            .client("seeds", write_once);
+        let drill = drill.client("shop", move |cluster| write(cluster, key, nodes));
         let text = one_line(drill.run().unwrap().assert_valid());
         let warning = format!("a shard that shop uses. Aim one at master-of:key:{key} to");
         assert_eq!(text.contains(&warning), warns, "{text}");
@@ -83,7 +84,7 @@ fn a_passing_test_warns_only_if_no_fault_hit_a_shard_of_its_program() {
 fn only_a_program_that_stays_with_the_dead_master_is_called_stuck() {
     for (nodes, is_stuck) in [(&[0][..], true), (&[0, 3], false)] {
         let steps = "step = [{ at = '2s', crash = 'm1' }, { at = '18s', restart = 'm1' }, { at = '22s', run = 'CLUSTER FAILOVER', on = 'm1' }]";
-        let drill = Drill::parse(&format!("config.cluster-node-timeout = 1000\n{steps}")).unwrap();
+        let drill = Drill::parse(format!("config.cluster-node-timeout = 1000\n{steps}")).unwrap();
         let drill = drill.client("shop", move |cluster| write(cluster, "orders", nodes));
         let outcome = drill.run().unwrap();
         let stuck = outcome.assert_valid().summary.assessment().stuck_program();

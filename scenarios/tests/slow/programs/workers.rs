@@ -141,7 +141,7 @@ fn a_service_that_a_fault_keeps_from_starting_is_not_taken_for_a_monitor() {
 }
 
 #[test]
-fn a_dead_job_with_many_commands_in_each_turn_is_named_by_its_last_key() {
+fn a_dead_job_with_many_commands_in_each_turn_is_named_by_its_key() {
     let shop = |cluster: Cluster| async move {
         let mut works = true;
         while !cluster.is_over() {
@@ -156,25 +156,21 @@ fn a_dead_job_with_many_commands_in_each_turn_is_named_by_its_last_key() {
         .0
         .client_errors
         .concat();
-    assert!(
-        errors.contains("never worked again") && errors.contains("its last key was `b`"),
-        "{errors}"
-    );
+    assert!(errors.contains("INCR b never worked again"), "{errors}");
 }
 
 #[test]
-fn a_hunt_says_if_a_worker_of_one_of_its_drills_was_too_rare_to_judge() {
-    let has_note = |on_error| {
-        let folder = tempfile::tempdir().unwrap();
-        let drill = drill("").set("cluster.masters=2").unwrap();
-        let drill = drill.client("shop", move |cluster| serve(cluster, 30, on_error));
-        let found = drill.hunt(1, folder.path().join("r.toml")).unwrap();
-        found
-            .to_string()
-            .contains("Not checked: whether shop sends INCR")
-    };
-    assert!(has_note(OnError::Dies));
-    assert!(!has_note(OnError::GoesOn));
+fn a_worker_that_is_too_rare_for_the_time_after_the_faults_is_inconclusive() {
+    for (within, wanted) in [("2s", Inconclusive), ("30s", ExpectationMissed)] {
+        let drill = with_fault("stall = 'm1', for = '6s', expect = 'no-failover'")
+            .set(format!("converge-within={within}"));
+        let shop = drill
+            .unwrap()
+            .client("shop", |cluster| serve(cluster, 50, OnError::Dies));
+        let (result, page) = run(&shop);
+        assert_eq!(result.outcome(), wanted, "{within}");
+        assert_eq!(page.contains("is too rare to tell"), wanted == Inconclusive);
+    }
 }
 
 #[test]
@@ -240,7 +236,7 @@ fn only_an_idle_program_is_called_not_checked() {
 fn a_flush_is_named_only_if_the_drill_has_clients_of_its_own() {
     for (clients, is_named) in [("[{ count = 1 }]", true), ("[]", false)] {
         let drill = drill("")
-            .set(&format!("workload.clients={clients}"))
+            .set(format!("workload.clients={clients}"))
             .unwrap();
         let shop = drill.client("shop", |cluster| async move {
             pause(500).await;

@@ -34,7 +34,7 @@ proptest! {
         fault in select(&["crash", "cut", "stall"][..]),
         seed in 0..1000_u64,
     ) {
-        let drill = Drill::parse(&keys.join("\n"))?.script(move |cluster| {
+        let drill = Drill::parse(keys.join("\n"))?.script(move |cluster| {
             let step = cluster.step(format!("{fault} = 'm1'"))?;
             cluster.wait_for_failover()?;
             step.heal()?;

@@ -5,7 +5,7 @@ use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use redrill::{Cluster, Drill};
+use redrill::{Cluster, Drill, RealServers};
 use redrill_reports::summary::Summary;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::sleep;
@@ -30,14 +30,20 @@ pub(super) fn summaries() -> Vec<Summary> {
         [fails, late, held, spared, early].map(|drill| drill.simulate(&|_| ()).unwrap().summary);
     let mut all = Vec::from(all);
     all.extend(crate::programs::own_figures::examples());
-    all.extend([never_ends(), interrupted(), steered(false), steered(true)]);
+    all.extend([
+        never_ends(),
+        untested(),
+        interrupted(),
+        steered(false),
+        steered(true),
+    ]);
     all
 }
 
 fn drill(steps: &str) -> Drill {
     let start =
         "duration = '12s'\nconfig.cluster-node-timeout = 500\nprogram = [{ name = 'shop' }]";
-    Drill::parse(&format!("{start}\n{steps}")).unwrap()
+    Drill::parse(format!("{start}\n{steps}")).unwrap()
 }
 
 /// Writes to m1 without a timeout, and to r1 after an error. `like_pool`: each write waits for a ping of r3 first.
@@ -62,15 +68,24 @@ async fn work(cluster: Cluster, like_pool: bool) {
     }
 }
 
+/// A service that dies of its `SIGTERM`.
 fn never_ends() -> Summary {
-    let text = "duration = '1s'\ncluster = { masters = 1, replicas-per-master = 0 }\nworkload.clients = []";
-    let drill = Drill::parse(text).unwrap().program("shop", |cluster| {
-        loop {
-            let _ = write(cluster.addresses()[0]);
-            std::thread::sleep(Duration::from_secs(1));
-        }
-    });
+    let text = "duration = '1s'\ncluster = { masters = 1, replicas-per-master = 0 }";
+    let code = r#"exec 3<>/dev/tcp/${REDRILL_NODES/://}; echo SET orders 1 >&3; read -r <&3; exec sleep 999"#;
+    let servers = RealServers::default()
+        .client(&format!("bash -c '{code}'"))
+        .unwrap();
+    let drill = Drill::parse(text).unwrap().servers(servers).unwrap();
     drill.run().unwrap().summary
+}
+
+fn untested() -> Summary {
+    let drill = Drill::parse("duration = '2s'\nstep = [{ at = '1s', crash = 'r3' }]").unwrap();
+    drill
+        .program("shop", |cluster| write(cluster.addresses()[0]))
+        .run()
+        .unwrap()
+        .summary
 }
 
 fn write(address: &str) -> io::Result<usize> {

@@ -9,6 +9,7 @@
 
 mod answered;
 mod request;
+mod subscriptions;
 #[cfg(test)]
 mod tests;
 
@@ -21,6 +22,7 @@ use rustc_hash::FxHashMap;
 
 use self::answered::AnsweredWrites;
 use self::request::{Request, RequestKind, shown};
+use self::subscriptions::Subscriptions;
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::recorder::Recorder;
 use crate::log::trace::Access;
@@ -67,10 +69,9 @@ pub(crate) struct ObservedConnection {
     /// The requests between `MULTI` and `EXEC`.
     queued: Vec<Request>,
     writes: AnsweredWrites,
-    /// Replies no longer belong to requests, for example after `SUBSCRIBE`.
+    /// Replies no longer belong to requests, for example after `MONITOR`.
     is_opaque: bool,
-    /// Index of the command that has caused that.
-    last_read: Option<usize>,
+    subscriptions: Subscriptions,
     has_sent: bool,
 }
 
@@ -180,7 +181,7 @@ impl ObservedConnection {
             queued: Vec::new(),
             writes: AnsweredWrites::default(),
             is_opaque: false,
-            last_read: None,
+            subscriptions: Subscriptions::default(),
             has_sent: false,
         }
     }
@@ -208,10 +209,8 @@ impl ObservedConnection {
                     let request = Request::new(log.now_us, &sent.command, log.recorder.len());
                     log.begin(request.attempt(&sent.command, log.client.client, self.node));
                     let kind = request.kind;
-                    let record = request.record;
                     self.unanswered.push_back(request);
                     if kind == RequestKind::ChangesProtocol {
-                        self.last_read = Some(record);
                         return self.stop_reading(None, log);
                     }
                 }
@@ -225,6 +224,7 @@ impl ObservedConnection {
     /// `why` is `None` if the last request is the reason.
     fn stop_reading(&mut self, why: Option<&str>, log: &mut Log<'_>) {
         self.is_opaque = true;
+        self.subscriptions.end_all(End::Unread, log);
         let own = why.map(|why| {
             log.begin(Attempt::new(
                 log.client.client,
@@ -248,7 +248,9 @@ impl ObservedConnection {
         loop {
             match self.replies.next(&mut self.received) {
                 Ok(Some(reply)) => {
-                    if !matches!(reply, Reply::Push(_))
+                    if !self
+                        .subscriptions
+                        .take(&reply, &mut self.unanswered, self.node, log)
                         && let Some(request) = self.unanswered.pop_front()
                     {
                         self.answered(request, &reply, log);
@@ -287,13 +289,7 @@ impl ObservedConnection {
             ClosedBy::Peer => (Outcome::Lost, End::Disconnected, End::Refused),
         };
         log.end(self.connect, of_connect, None);
-        // A subscription that its client gives up must not look like one that a fault has ended.
-        let given_up = self.last_read.take().filter(|_| by == ClosedBy::Client);
-        if let Some(attempt) = given_up.and_then(|record| log.recorder.attempt_mut(record))
-            && attempt.is_subscription()
-        {
-            attempt.ended_us = Some(log.now_us);
-        }
+        self.subscriptions.end_all(end, log);
         let queued = std::mem::take(&mut self.queued);
         for request in queued
             .into_iter()
@@ -333,6 +329,10 @@ impl ObservedConnection {
                 }
             }
             (RequestKind::Discard, _) => {
+                // Only `RESET` works beside a subscription, and ends it.
+                if *reply == Reply::Simple("RESET".into()) {
+                    self.subscriptions.end_all(End::Succeeded, log);
+                }
                 (self.queued.drain(..)).for_each(|it| log.end(it.record, End::Rejected, None));
             }
             (RequestKind::Wait { replicas }, Reply::Integer(have)) if *have >= replicas => {

@@ -1,5 +1,6 @@
 //! What a command of a client means for the event log.
 
+use super::subscriptions::Change;
 use redrill_node::{Slot, Word, command_digest, key_digest, key_of_command, key_slot, sha1_hex};
 
 use crate::client::digest_of_write;
@@ -69,6 +70,11 @@ pub(super) enum RequestKind {
     Wait {
         replicas: i64,
     },
+    /// It gets a confirmation for each of its channels.
+    Subscription {
+        change: Change,
+        channels: usize,
+    },
     /// From now on, a request does not have exactly one reply.
     ChangesProtocol,
     /// A command without a key, such as `PING`.
@@ -80,11 +86,11 @@ impl Request {
         let text = |index: usize| upper_case(command, index);
         let (name, key) = (text(0), key_of_command(command));
         let kind = match (name.as_str(), key) {
-            (
-                "SUBSCRIBE" | "PSUBSCRIBE" | "SSUBSCRIBE" | "UNSUBSCRIBE" | "PUNSUBSCRIBE"
-                | "SUNSUBSCRIBE" | "MONITOR",
-                _,
-            ) => RequestKind::ChangesProtocol,
+            _ if let Some(change) = Change::named(name.as_bytes()) => RequestKind::Subscription {
+                change,
+                channels: command.len() - 1,
+            },
+            ("MONITOR", _) => RequestKind::ChangesProtocol,
             ("CLIENT", _) if text(1) == "REPLY" && text(2) != "ON" => RequestKind::ChangesProtocol,
             ("EXEC", _) => RequestKind::Execute,
             ("DISCARD" | "RESET", _) => RequestKind::Discard,
@@ -103,7 +109,8 @@ impl Request {
             digest: command_digest(command),
             record,
             kind,
-            may_block: may_block(&name, command),
+            may_block: may_block(&name, command)
+                || matches!(kind, RequestKind::Subscription { change, .. } if change.subscribes),
             is_abandoned: false,
         }
     }
@@ -130,7 +137,7 @@ impl Request {
         if let RequestKind::Key { slot, write, .. } = self.kind {
             let key = key_of_command(command).map(|it| shown(&String::from_utf8_lossy(it.0)));
             (attempt.key, attempt.slot, attempt.write) = (key, Some(slot), write);
-        } else if self.kind == RequestKind::ChangesProtocol {
+        } else if let RequestKind::Subscription { .. } = self.kind {
             attempt.slot = key_of_command(command).map(|(channel, _)| key_slot(channel));
         }
         (attempt.expires_ms, attempt.may_block) = (expires_ms, self.may_block);
@@ -166,7 +173,18 @@ fn qualifier(name: &str, command: &[Word]) -> Option<String> {
         "EVAL" | "EVAL_RO" => sha1_hex(command.get(1)?),
         "EVALSHA" | "EVALSHA_RO" => text(1)?.to_ascii_lowercase(),
         "FCALL" | "FCALL_RO" => return text(1),
-        "PUBLISH" => return Some(constant_part(&text(1)?).to_owned()),
+        "ZADD" => {
+            let mut options = command
+                .iter()
+                .skip(2)
+                .take_while(|word| word.iter().all(u8::is_ascii_alphabetic));
+            return options
+                .any(|word| word.eq_ignore_ascii_case(b"INCR"))
+                .then(|| "INCR".to_owned());
+        }
+        "PUBLISH" | "SUBSCRIBE" | "PSUBSCRIBE" | "SSUBSCRIBE" => {
+            return Some(constant_part(&text(1)?).to_owned());
+        }
         "XACK" | "XAUTOCLAIM" | "XCLAIM" | "XPENDING" => return text(2),
         "XREADGROUP" => {
             let option = command

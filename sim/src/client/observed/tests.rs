@@ -234,10 +234,10 @@ fn a_connection_that_ends_before_it_was_used_is_a_failed_connect() {
 #[test]
 fn an_attempt_has_the_key_its_expiry_and_the_code_of_an_error_but_no_other_argument() {
     let script = [
-        "> set lock secret nx px 900;nope secret;cluster slots;SUBSCRIBE news",
+        "> set lock secret nx px 900;nope secret;cluster slots;MONITOR",
         "close",
     ];
-    assert_eq!(attempts(&script)[4], "SUBSCRIBE was not checked");
+    assert_eq!(attempts(&script)[4], "MONITOR was not checked");
     let script = [
         "> set lock secret nx px 900;nope secret;cluster slots",
         "< $-1;-ERR unknown secret",
@@ -249,4 +249,37 @@ fn an_attempt_has_the_key_its_expiry_and_the_code_of_an_error_but_no_other_argum
         "CLUSTER SLOTS lost its connection",
     ];
     assert_eq!(attempts(&script)[1..], expected);
+}
+
+#[test]
+fn replies_keep_their_commands_beside_a_subscription() {
+    let frame = |start: char, word: &str, channel: &str| {
+        format!("{start}3;${};{word};$1;{channel};:1", word.len())
+    };
+    for start in ['*', '>'] {
+        let (confirms, message) = (frame(start, "subscribe", "a"), frame(start, "message", "a"));
+        let script = [
+            "> SUBSCRIBE a b;SSUBSCRIBE c;UNSUBSCRIBE;LRANGE k 0 2;INCR k",
+            &format!(
+                "< {confirms};{};{message};-MOVED 1 x",
+                frame(start, "subscribe", "b")
+            ),
+            &format!(
+                "< {};{}",
+                frame(start, "unsubscribe", "a"),
+                frame(start, "unsubscribe", "b")
+            ),
+            &format!("< {};:1", frame('*', "message", "a")),
+        ];
+        let wanted = [
+            "SUBSCRIBE succeeded",
+            "SSUBSCRIBE was answered with MOVED",
+            "UNSUBSCRIBE succeeded",
+            "LRANGE k succeeded",
+            "INCR k succeeded",
+            "MESSAGE succeeded",
+        ];
+        assert_eq!(attempts(&script)[1..], wanted);
+        assert_eq!(outcomes(&script), "ok acknowledged");
+    }
 }

@@ -1,197 +1,304 @@
-//! Compares programs with themselves in a run without faults: which kinds of command have stopped for good?
-//!
-//! The answers are written into the event log, so that a saved log is judged without the second run.
+//! Compares the programs of a run with their baseline.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use super::rhythm::JITTER_US;
-use super::series::{Keys, Kind, Sent, Series, Stop, Symptom, pauses_us};
-use super::silences::{Habits, unusual_pauses};
-use super::starts::missing_work;
-use super::{Life, Patterns, Standing};
-use crate::log::attempt::WithoutFaults;
-use crate::log::trace::{Event, Trace};
+use super::baseline::Usual;
+use super::gaps::Gaps;
+use super::habit::{Habit, Lasting, Rate};
+use super::recovery::{Recovery, Times, Window};
+use super::standing::until_judged;
+use super::work::{Keys, Kind, Sent, Series, Sorting, attempts};
+use super::{Baseline, Life, Routes, Standing};
+use crate::log::attempt::{Attempt, Shortfall};
+use crate::log::trace::{ClientNumber, Event, ProcessChange, Record, Trace};
+use crate::scenario::Scenario;
 
-/// A program may choose its commands at random. Whatever their rate, chance gives this many in one run and none in the
-/// other less than once in 4,000 times.
-pub(super) const SIGNIFICANT: usize = 10;
-
-/// The same for the turns of a timer, which chance does not leave out.
-const SIGNIFICANT_OF_TIMER: usize = 3;
-
-/// Whether a run without faults can change the result. The exit code of a program comes first.
-pub(crate) fn needs_comparison(trace: &Trace) -> bool {
-    if !trace.header.clients.iter().any(|client| client.must_work) {
-        return false;
-    }
-    let programs = standings(trace, &Patterns::learn(&trace.records));
-    let has_suspect = |program: &Standing<'_>| {
-        suspects(program).next().is_some() || program.early_failure().is_some()
-    };
-    (programs.iter().any(has_suspect) || unusual_pauses(trace).next().is_some())
-        && !has_error(trace)
+/// The programs of a run at one moment.
+pub(crate) struct Progress<'a> {
+    records: &'a [Record],
+    baseline: &'a Baseline,
+    routes: &'a Routes,
+    times: Times,
+    patience_us: u64,
+    programs: Vec<Program<'a>>,
 }
 
-/// `calm` is the same run without faults. A program that fails there is no measure.
-pub(crate) fn compare(trace: &mut Trace, calm: &Trace) {
-    if has_error(calm) {
-        return;
-    }
-    let patterns = Patterns::learn(&trace.records);
-    let both = standings(trace, &patterns)
-        .into_iter()
-        .zip(standings(calm, &patterns));
-    let programs: Vec<_> = both
-        .map(|(disturbed, calm)| Program { disturbed, calm })
-        .collect();
-    let mut answers = Vec::new();
-    let mut prevented = Vec::new();
-    for program in &programs {
-        for stop in suspects(&program.disturbed) {
-            answers.push((stop.last.index, program.compare(stop, &programs)));
-        }
-        if let Some(failure) = program.disturbed.early_failure() {
-            let since_us = program.disturbed.times.healed_us;
-            let missing = missing_work(trace, calm, failure.attempt.client, since_us);
-            prevented.push((failure.index, missing));
-        }
-    }
-    for (index, missing) in prevented {
-        if let Event::Attempt(attempt) = &mut trace.records[index].event {
-            attempt.prevented = missing;
-        }
-    }
-    for (index, answer) in answers {
-        if let Event::Attempt(attempt) = &mut trace.records[index].event {
-            attempt.without_faults = answer;
-        }
-    }
-    let silences = Habits::of(trace).silences(&Habits::of(calm));
-    trace.add_after_load(silences.into_iter().map(Event::Silence));
-}
-
-fn standings<'a>(trace: &'a Trace, patterns: &Patterns) -> Vec<Standing<'a>> {
-    let clients = (0..).zip(&trace.header.clients);
-    let programs = clients.filter(|(_, info)| info.must_work);
-    programs
-        .map(|(client, _)| Standing::at_end(trace, patterns, client))
-        .collect()
-}
-
-pub(crate) fn has_error(trace: &Trace) -> bool {
-    let mut events = trace.records.iter().map(|record| &record.event);
-    events.any(|event| matches!(event, Event::ProgramEnded { error: Some(_), .. }))
-}
-
-fn suspects<'a>(program: &'a Standing<'a>) -> impl Iterator<Item = &'a Stop<'a>> {
-    let has_fault = program.times.first_fault_us.is_some();
-    let can_differ = |stop: &Stop<'_>| match program.life {
-        Life::Runs => stop.symptom != Symptom::StillFails,
-        Life::Ended(_) => stop.failure.is_some(),
-        Life::Stops(_) | Life::Down => false,
-    };
-    program
-        .stops
-        .iter()
-        .filter(move |stop| has_fault && can_differ(stop))
-}
-
-/// Whether the next command comes in the run without faults when the connects begin to fail in the other one.
-fn is_due(calm: &Series<'_>, stop: &Stop<'_>) -> bool {
-    let next = calm.served_since(stop.last.at_us + JITTER_US).first();
-    next.is_some_and(|next| next.at_us.abs_diff(stop.since_us) <= JITTER_US)
-}
-
-/// Whether these commands come at nearly equal intervals, and often enough after this time.
-fn timer_goes_on(calm: &Series<'_>, since_us: u64) -> bool {
-    let all_us = long_pauses_us(&calm.served);
-    let is_like_first = |pause_us: &u64| pause_us.abs_diff(all_us[0]) <= all_us[0] / 20;
-    let later_turns = long_pauses_us(calm.served_since(since_us)).len() + 1;
-    later_turns.min(all_us.len()) >= SIGNIFICANT_OF_TIMER && all_us.iter().all(is_like_first)
-}
-
-/// A job may send several commands in one turn.
-fn long_pauses_us(commands: &[Sent<'_>]) -> Vec<u64> {
-    pauses_us(commands)
-        .filter(|pause_us| *pause_us > JITTER_US)
-        .collect()
-}
-
-/// One program in both runs.
 struct Program<'a> {
-    disturbed: Standing<'a>,
-    calm: Standing<'a>,
+    client: ClientNumber,
+    usual: &'a Usual,
+    life: Life,
+    work: BTreeMap<Kind, Series<'a>>,
+    sorting: Sorting<'a>,
 }
 
-impl<'a> Program<'a> {
-    /// `None` if the program has no such commands without faults, or ends by itself in both runs.
-    fn compare(&self, stop: &Stop<'a>, all: &[Self]) -> Option<WithoutFaults> {
-        if self.disturbed.life != Life::Runs && self.calm.life != Life::Runs {
-            return None;
+/// A kind that a program keeps sending without faults.
+struct Duty<'d> {
+    kind: &'d Kind,
+    recovery: Recovery,
+    /// Its rate now and the usual one, per second. `None` for one that waits.
+    per_s: Option<[f64; 2]>,
+}
+
+/// Adds the gaps and shortfalls of a finished run to its log.
+pub(crate) fn compare(trace: &mut Trace, scenario: &Scenario, baseline: &Baseline) {
+    let routes = Routes::new(trace.header.nodes.iter().map(|node| &node.slots));
+    let records = until_judged(&trace.records);
+    let now_us = records.last().map_or(0, |record| record.at_us);
+    let progress = Progress::of(records, scenario, baseline, &routes, now_us);
+    let (mut events, mut last_needed) = (baseline.own_ends.events_for(trace), Vec::new());
+    for program in &progress.programs {
+        let duties = progress.duties(program);
+        events.extend(progress.gaps(program, &duties));
+        events.extend(
+            progress
+                .shortfalls(program, &duties)
+                .map(Box::new)
+                .map(Event::Shortfall),
+        );
+        let finished = program
+            .work
+            .iter()
+            .filter(|(kind, _)| kind.is_of_shard() && duties.iter().all(|duty| duty.kind != *kind));
+        last_needed.extend(finished.filter_map(|(_, series)| Some(series.sent.last()?.index)));
+    }
+    for index in last_needed {
+        if let Event::Attempt(attempt) = &mut trace.records[index].event {
+            attempt.is_last_needed = true;
         }
-        let own = self.disturbed.series.by_kind.get(&stop.kind)?;
-        let calm = self.calm.series.by_kind.get(&stop.kind)?;
-        let since_us = stop.since_us.max(self.disturbed.times.healed_us);
-        let missing = calm.served_since(since_us).len();
-        let has_more_to_do = missing > 0 || calm.served.len() > own.served.len();
-        let is_held_up = match stop.symptom {
-            Symptom::StillFails | Symptom::Stranded => true,
-            Symptom::Unreachable => is_due(calm, stop),
-            Symptom::Silent => false,
-        };
-        let is_still_unread = calm.is_unread() && !calm.has_unsubscribed(self.calm.times.now_us);
-        let goes_on = missing >= SIGNIFICANT
-            || timer_goes_on(calm, since_us)
-            || calm.waits
-            || is_held_up && (has_more_to_do || is_still_unread);
-        let is_replaced = self.has_changed_keys(stop, own, calm)
-            || all.iter().any(|other| other.has_taken_over(stop, since_us));
-        Some(if is_replaced {
-            WithoutFaults::Replaced
-        } else if goes_on {
-            WithoutFaults::GoesOn
-        } else if missing > 0 {
-            WithoutFaults::TooRare
-        } else {
-            WithoutFaults::Ends
-        })
     }
+    trace.add_after_load(events);
+}
 
-    /// Whether it has given up its keys for new ones, as a shop does that begins another cart.
-    fn has_changed_keys(&self, stop: &Stop<'a>, own: &Series<'a>, calm: &Series<'a>) -> bool {
-        let keys = |standing: &Standing<'a>, since_us| -> BTreeSet<&str> {
-            let all = standing.series.by_kind.iter();
-            let same = all.filter(|(kind, _)| kind.command == stop.kind.command);
-            same.flat_map(|(_, series)| series.keys_since(since_us))
-                .collect()
-        };
-        let mut old_keys = own.keys_since(0);
-        old_keys.extend(stop.last.attempt.key.as_deref());
-        calm.keys_since(0).is_subset(&old_keys)
-            && !keys(&self.disturbed, self.disturbed.times.healed_us)
-                .is_subset(&keys(&self.calm, 0))
-    }
-
-    /// Whether only the faults have made it send such commands, as a standby does that becomes the leader.
-    /// The keys of a new leader may have its name, and so another shard and pattern.
-    fn has_taken_over(&self, stop: &Stop<'a>, since_us: u64) -> bool {
-        let sends =
-            |series: &Series<'_>| series.waits || !series.served_since(since_us + 1).is_empty();
-        let word = stop.last.attempt.key_word();
-        let is_similar = |kind: &Kind<'a>, series: &Series<'_>| match kind.keys {
-            Keys::OfShard(_) => false,
-            Keys::WithWord(other) => Some(other) == word,
-            // A rare pattern can be missing from the other run by chance.
-            Keys::Like(pattern) => {
-                pattern.first_word() == word.unwrap_or_default()
-                    && series.served_since(since_us).len() >= SIGNIFICANT
+impl<'a> Progress<'a> {
+    /// `records` are those from the start until `now_us`.
+    pub(crate) fn of(
+        records: &'a [Record],
+        scenario: &'a Scenario,
+        baseline: &'a Baseline,
+        routes: &'a Routes,
+        now_us: u64,
+    ) -> Self {
+        let programs = baseline.programs.iter().map(|(&client, usual)| {
+            let sorting = Sorting {
+                routes,
+                patterns: &baseline.patterns,
+                may_stop: &scenario.workload.clients[usize::from(client)]
+                    .program
+                    .may_stop,
+            };
+            Program {
+                client,
+                usual,
+                life: Life::of(records, client).before(now_us),
+                work: sorting.work(attempts(records, client), now_us),
+                sorting,
             }
+        });
+        Self {
+            records,
+            baseline,
+            routes,
+            times: Times::of(records, now_us),
+            patience_us: scenario.converge_within_us / 2,
+            programs: programs.collect(),
+        }
+    }
+
+    /// Whether more time may change the result.
+    pub(crate) fn is_open(&self) -> bool {
+        let running = self
+            .programs
+            .iter()
+            .filter(|program| program.life == Life::Runs);
+        let mut duties = running.flat_map(|program| self.duties(program));
+        self.is_complete() && duties.any(|duty| duty.recovery != Recovery::Recovered)
+    }
+
+    /// Whether there were faults, and all programs run that should. Otherwise the others may lack work.
+    fn is_complete(&self) -> bool {
+        let runs = |program: &Program<'_>| program.life == Life::Runs || program.usual.has_ended;
+        self.times.first_fault_us.is_some() && self.programs.iter().all(runs)
+    }
+
+    fn duties<'p>(&self, program: &'p Program<'a>) -> Vec<Duty<'p>> {
+        let (nothing, elapsed_us) = (Series::default(), self.times.now_us - self.times.began_us);
+        let stretch = self.stretch(program);
+        let duties = program.usual.habits.iter().filter_map(|(kind, habit)| {
+            let series = match program.work.get(kind) {
+                Some(series) => series,
+                // With another seed, a program can use other shards.
+                None if kind.is_of_shard() || elapsed_us < habit.starts_after_us => return None,
+                None => &nothing,
+            };
+            let duty = match habit.lasting? {
+                Lasting::Waits => Duty {
+                    kind,
+                    recovery: self.recovery_of_wait(series),
+                    per_s: None,
+                },
+                Lasting::Repeats(rate) => self.duty_to_repeat(kind, series, rate, stretch),
+            };
+            (duty.recovery == Recovery::Recovered || !self.is_replaced(kind, habit)).then_some(duty)
+        });
+        duties.collect()
+    }
+
+    fn stretch(&self, program: &Program<'a>) -> f64 {
+        let recent_us = self.times.disturbed_us.midpoint(self.times.now_us);
+        let recent = attempts(self.records, program.client).filter(|sent| sent.at_us >= recent_us);
+        program
+            .usual
+            .stretch(&program.sorting.waits(recent), self.baseline.length_us)
+    }
+
+    fn duty_to_repeat<'k>(
+        &self,
+        kind: &'k Kind,
+        series: &Series<'_>,
+        usual: Rate,
+        stretch: f64,
+    ) -> Duty<'k> {
+        let rate = Rate {
+            per_us: usual.per_us / stretch,
+            ..usual
         };
-        self.disturbed.series.by_kind.iter().any(|(kind, series)| {
-            kind.command == stop.kind.command
-                && (*kind == stop.kind || is_similar(kind, series))
-                && sends(series)
-                && !self.calm.series.by_kind.get(kind).is_some_and(sends)
+        let window = Window::of(series, rate, self.times, self.patience_us);
+        // The share of a shard depends on the keys that a seed draws, so it only has to work.
+        let recovery = if kind.is_of_shard() && window.successes > 0 {
+            Recovery::Recovered
+        } else {
+            window.recovery(rate)
+        };
+        let per_us = window.successes as f64 / window.length_us.max(1) as f64;
+        Duty {
+            kind,
+            recovery,
+            per_s: Some([per_us, usual.per_us].map(|per_us| per_us * 1e6)),
+        }
+    }
+
+    /// A command that waits on a node that has ended since will never get its reply.
+    fn recovery_of_wait(&self, series: &Series<'_>) -> Recovery {
+        let is_in_vain = |sent: &Sent<'_>| {
+            self.records[sent.index..].iter().any(|record| {
+                matches!(record.event, Event::Process { node, change: ProcessChange::Crashed(_) } if Some(node) == sent.attempt.node)
+            })
+        };
+        let waits = series
+            .open_at(self.times.now_us)
+            .any(|sent| !is_in_vain(sent));
+        if waits || !series.since(self.times.disturbed_us).is_empty() {
+            Recovery::Recovered
+        } else {
+            Recovery::Missing
+        }
+    }
+
+    /// Whether the faults have made a program do this work in another way: with new keys, or as a standby that takes over.
+    fn is_replaced(&self, kind: &Kind, habit: &Habit) -> bool {
+        let Times {
+            disturbed_us,
+            now_us,
+            ..
+        } = self.times;
+        let new = self.programs.iter().flat_map(|program| {
+            program.work.iter().filter(|(other, _)| {
+                let usual = program.usual.habits.get(other);
+                other.is_like(kind) && usual.is_none_or(|usual| usual.lasting.is_none())
+            })
+        });
+        let from_us = disturbed_us.midpoint(now_us);
+        let mut new = new.map(|(_, series)| series);
+        match habit.lasting {
+            Some(Lasting::Repeats(rate)) => {
+                let successes: usize = new.map(|series| series.since(from_us).len()).sum();
+                successes as f64 >= (rate.per_us * (now_us - from_us) as f64 / 2.0).max(1.0)
+            }
+            Some(Lasting::Waits) | None => {
+                new.any(|series| series.open_at(now_us).next().is_some())
+            }
+        }
+    }
+
+    fn gaps(&self, program: &Program<'a>, duties: &[Duty<'_>]) -> Vec<Event> {
+        let changes = self.records.iter().filter_map(|record| {
+            let Event::ProgramChanged { client, change } = record.event else {
+                return None;
+            };
+            (client == program.client).then_some((record.at_us, change))
+        });
+        let changes: Vec<_> = changes.collect();
+        let connects = attempts(self.records, program.client);
+        let failed_connects: Vec<_> = connects
+            .filter(|sent| sent.attempt.is_failed_connect())
+            .collect();
+        let each = program.work.iter().filter_map(|(kind, series)| {
+            let is_owed = duties
+                .iter()
+                .any(|duty| duty.kind == kind && duty.per_s.is_some());
+            Some(Gaps {
+                kind,
+                series,
+                habit: *program.usual.habits.get(kind)?,
+                is_due: is_owed && self.is_complete() && program.life == Life::Runs,
+                times: self.times,
+                changes: &changes,
+                failed_connects: &failed_connects,
+            })
+        });
+        each.flat_map(|gaps| gaps.events()).collect()
+    }
+
+    fn shortfalls(
+        &self,
+        program: &Program<'a>,
+        duties: &[Duty<'_>],
+    ) -> impl Iterator<Item = Shortfall> {
+        let has_given_up = self.has_given_up(program);
+        let is_judged = self.is_complete() && program.life == Life::Runs;
+        let short = duties
+            .iter()
+            .filter(move |duty| has_given_up || is_judged && duty.recovery >= Recovery::Undecided);
+        short.map(move |duty| {
+            let series = program.work.get(duty.kind);
+            let success_us = series.and_then(|series| series.successes_us.last().copied());
+            Shortfall {
+                client: program.client,
+                kind: duty.kind.name().into(),
+                shard: match duty.kind.keys {
+                    Keys::OfShard(shard) => Some(shard),
+                    Keys::Like(_) => None,
+                },
+                is_proved: has_given_up || duty.recovery == Recovery::Missing,
+                success_us,
+                per_hour: duty
+                    .per_s
+                    .map(|rates| rates.map(|per_s| (per_s * 3600.0) as u64)),
+                last: series.and_then(|series| self.last_attempt(series)).cloned(),
+            }
         })
+    }
+
+    /// Whether it has ended without an error after a failure, and goes on without faults. After the length of the baseline,
+    /// its work may be done.
+    fn has_given_up(&self, program: &Program<'a>) -> bool {
+        let Life::Ended(ended_us) = program.life else {
+            return false;
+        };
+        let standing = Standing::of(self.records, self.routes, program.client, self.times.now_us);
+        let is_early = ended_us < self.times.began_us + self.baseline.length_us;
+        !program.usual.has_ended
+            && self.times.first_fault_us.is_some()
+            && (standing.failing.is_some() || is_early && standing.last_failure.is_some())
+    }
+
+    /// We never see the command for which a connect has failed. It can be of any kind that last went to that node.
+    fn last_attempt(&self, series: &Series<'a>) -> Option<&'a Attempt> {
+        let last = series.sent.last()?;
+        let later =
+            attempts(&self.records[last.index..], last.attempt.client).map(|sent| sent.attempt);
+        let connects =
+            later.filter(|later| later.is_failed_connect() && later.node == last.attempt.node);
+        connects.last().or(Some(last.attempt))
     }
 }

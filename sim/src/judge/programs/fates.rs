@@ -186,6 +186,7 @@ impl Attempt {
     pub fn end_words(&self) -> String {
         let words = match (self.end, self.reply.as_deref()) {
             (_, Some(reply)) => return format!("was answered with {reply}"),
+            (End::Open | End::TimedOut, _) if self.is_subscription() => "was subscribed",
             (End::Open, _) => "got no reply",
             (End::Succeeded, _) => "succeeded",
             (End::Rejected, _) => "was discarded",

@@ -10,7 +10,7 @@ use crate::scenario::CrashKind;
 
 /// The programs that end by themselves, by name, each with the time of the drill at which it does so, µs.
 #[derive(Clone, Debug, Default)]
-pub struct OwnEnds(BTreeMap<String, u64>);
+pub(crate) struct OwnEnds(BTreeMap<String, u64>);
 
 impl OwnEnds {
     /// Takes a long run without faults.

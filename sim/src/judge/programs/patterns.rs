@@ -11,7 +11,7 @@ use std::fmt;
 use litemap::LiteMap;
 use rustc_hash::FxHashMap;
 
-use crate::log::attempt::{Attempt, Purpose, constant_part};
+use crate::log::attempt::{Attempt, constant_part};
 use crate::log::trace::{Event, Phase, Record};
 
 /// The most patterns for one command and first word.
@@ -52,7 +52,7 @@ impl Patterns {
             .take_while(|record| !record.event.begins(Phase::Audit))
         {
             if let Event::Attempt(attempt) = &record.event
-                && attempt.purpose == Purpose::Work
+                && attempt.is_progress()
             {
                 let of_command = seen.entry(&attempt.command).or_default();
                 of_command.insert(Pattern::whole(attempt));
@@ -173,7 +173,7 @@ impl<'a> Pattern<'a> {
         Self(parts)
     }
 
-    pub(super) const fn first_word(self) -> &'a str {
+    const fn first_word(self) -> &'a str {
         self.0[0]
     }
 
@@ -218,6 +218,7 @@ impl fmt::Display for Pattern<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::log::attempt::Purpose;
 
     fn set(key: &str) -> Attempt {
         Attempt {

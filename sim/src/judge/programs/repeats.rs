@@ -12,14 +12,15 @@ use super::{Executed, Fate};
 use crate::judge::checkers::survivors::{ExecutionId, survivors};
 use crate::log::attempt::{Attempt, End};
 use crate::log::trace::Trace;
+use crate::scenario::command_table::is_idempotent;
 
 /// So many different commands of a kind, of which none came again by itself, show that each is meant once.
 const ENOUGH_DIFFERENT: usize = 3;
 
-/// What a second execution does. It changes nothing for `SET` or `SADD`. For `LTRIM` and its like, that depends on
-/// the arguments, which the log lacks.
+/// What a second execution does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Harm {
+    /// Or it changes the data once more in another way.
     Adds,
     /// The program never gets the item that the first one has removed.
     Pops,
@@ -44,15 +45,18 @@ pub struct Repeat<'a> {
 }
 
 impl Harm {
-    fn of(attempt: &Attempt) -> Option<Self> {
-        match &*attempt.command {
-            "APPEND" | "DECR" | "DECRBY" | "HINCRBY" | "HINCRBYFLOAT" | "INCR" | "INCRBY"
-            | "INCRBYFLOAT" | "LINSERT" | "LPUSH" | "LPUSHX" | "RPUSH" | "RPUSHX" | "XADD"
-            | "ZINCRBY" => Some(Self::Adds),
-            "BLMPOP" | "BLPOP" | "BRPOP" | "BZMPOP" | "BZPOPMAX" | "BZPOPMIN" | "LMPOP"
-            | "LPOP" | "RPOP" | "SPOP" | "ZMPOP" | "ZPOPMAX" | "ZPOPMIN" => Some(Self::Pops),
-            "EVAL" | "EVALSHA" | "FCALL" => Some(Self::OfScript),
-            _ => None,
+    /// `None` if it is no write, or an idempotent one.
+    #[must_use]
+    pub fn of(attempt: &Attempt) -> Option<Self> {
+        let name = &*attempt.command;
+        if attempt.write.is_none() || is_idempotent(name, attempt.qualifier.as_deref()) {
+            None
+        } else if matches!(name, "EVAL" | "EVALSHA" | "FCALL") {
+            Some(Self::OfScript)
+        } else if name.ends_with("POP") || name.contains("ZPOP") {
+            Some(Self::Pops)
+        } else {
+            Some(Self::Adds)
         }
     }
 }

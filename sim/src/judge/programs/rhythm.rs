@@ -12,9 +12,9 @@ pub(super) const JITTER_US: u64 = 1_000_000;
 /// The times at which a program has sent similar commands.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rhythm {
-    pub(super) first_us: u64,
-    pub(super) last_us: u64,
-    pub(super) pauses: u64,
+    first_us: u64,
+    last_us: u64,
+    pauses: u64,
 }
 
 impl Rhythm {

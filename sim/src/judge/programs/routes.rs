@@ -4,7 +4,7 @@ use litemap::LiteMap;
 use redrill_node::SlotRange;
 
 use super::rhythm::Rhythm;
-use crate::log::attempt::{Attempt, End};
+use crate::log::attempt::{Attempt, Purpose};
 use crate::log::trace::{ClientNumber, NodeNumber};
 
 /// A shard has the number of the node that owned its slots at the start.
@@ -17,10 +17,10 @@ pub struct Routes {
 
 /// The reads or the writes of a program in one shard.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Usage {
-    pub(super) client: ClientNumber,
-    pub(super) shard: Option<NodeNumber>,
-    pub(super) is_write: bool,
+struct Usage {
+    client: ClientNumber,
+    shard: Option<NodeNumber>,
+    is_write: bool,
 }
 
 /// A command that a failed connect has held up.
@@ -38,7 +38,7 @@ struct Route {
     rhythm: Rhythm,
     /// Whether the program is waiting to use the shard, however long ago that command was.
     is_wanted: bool,
-    /// Whether the run without faults shows that the program has no more such commands to send.
+    /// Whether the baseline shows that the program has no more such commands to send.
     is_finished: bool,
 }
 
@@ -99,7 +99,13 @@ impl Routes {
     }
 
     fn note_command(&mut self, attempt: &Attempt, at_us: u64) {
-        let slot = attempt.slot.filter(|_| attempt.end != End::Redirected);
+        if attempt.is_redirected()
+            || attempt.is_subscription()
+            || attempt.purpose == Purpose::Message
+        {
+            return;
+        }
+        let slot = attempt.slot;
         let (Some(node), Some(slot), Some(shard)) =
             (attempt.node, slot, slot.and_then(|slot| self.shard(slot)))
         else {
@@ -120,7 +126,7 @@ impl Routes {
             slot,
             rhythm,
             is_wanted: attempt.has_failed() || attempt.may_block,
-            is_finished: attempt.is_last_needed(),
+            is_finished: attempt.is_last_needed,
         };
         self.routes.insert(usage, route);
         // If the program reads the shard while its writes are overdue, it has stopped writing, and the other way round.

@@ -1,9 +1,12 @@
-//! Whether a program works at some moment.
+//! What one run shows about a program without a baseline: whether it has ever worked, and whether its commands still fail.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use super::series::{AllSeries, Failing, Kind, Sent, Stop, Times};
-use super::{Patterns, Routes};
+use redrill_node::Fact;
+
+use super::recovery::Times;
+use super::work::{Sent, attempts};
+use super::{Routes, begins_fault};
 use crate::log::attempt::{Attempt, End, Purpose};
 use crate::log::trace::{ClientNumber, Event, NodeNumber, Phase, ProcessChange, Record, Trace};
 use crate::scenario::CrashKind;
@@ -16,9 +19,6 @@ const GIVES_UP_US: u64 = 50_000;
 
 /// A program closes its connections shortly before it ends.
 const ENDS_US: u64 = 10_000;
-
-/// These errors say that a node lacks what the program has set up, as a replica does after a failover.
-const LACKS_SETUP: [&str; 4] = ["NOSCRIPT", "NOGROUP", "NOPERM", "WRONGPASS"];
 
 /// Upkeep that can be all the work of a health check or an exporter of metrics.
 const MONITORING: [&str; 6] = [
@@ -41,6 +41,15 @@ pub enum Life {
     Ended(u64),
 }
 
+/// Attempts that failed, and after which no work succeeded.
+#[derive(Clone, Copy, Debug)]
+pub struct Failing<'a> {
+    pub since_us: u64,
+    pub last: Sent<'a>,
+    /// Whether they have hit or held up a command of the application. Then a successful connect does not end them.
+    has_hit_work: bool,
+}
+
 #[derive(Clone, Debug)]
 pub struct Standing<'a> {
     pub life: Life,
@@ -48,23 +57,18 @@ pub struct Standing<'a> {
     /// Whether it has sent more than upkeep, or has failed and is no mere monitor.
     pub has_tried: bool,
     pub has_worked: bool,
-    /// Whether it had worked before a step started it again, and has tried nothing since.
-    pub is_silent_since_start: bool,
     /// The command after which we could not read a connection.
     pub unread: Option<&'a str>,
     /// Its last attempt that did not succeed.
     pub last_failure: Option<&'a Attempt>,
-    first_failure: Option<Sent<'a>>,
-    /// Whether a fault began before its first work.
-    is_disturbed_early: bool,
     /// Set if its very last attempts have failed.
     pub failing: Option<Failing<'a>>,
-    /// The kinds of command that seem to have stopped, the clearest first.
-    pub stops: Vec<Stop<'a>>,
     /// Whether one of [`MONITORING`] has succeeded after a failure.
     has_monitored_again: bool,
-    pub(super) series: AllSeries<'a>,
-    pub(super) times: Times,
+    has_sent_work: bool,
+    /// The commands whose last attempt for a shard has failed.
+    by_shard: BTreeMap<(&'a str, Option<NodeNumber>), Failing<'a>>,
+    times: Times,
 }
 
 impl Life {
@@ -90,147 +94,142 @@ impl Life {
         }
         ended_us.map_or(Self::Runs, Self::Ended)
     }
+
+    /// A program that the end of the drill has ended was still running then.
+    pub(super) const fn before(self, now_us: u64) -> Self {
+        match self {
+            Self::Ended(at_us) if at_us >= now_us => Self::Runs,
+            Self::Runs | Self::Stops(_) | Self::Down | Self::Ended(_) => self,
+        }
+    }
+}
+
+impl Times {
+    pub(super) fn of(records: &[Record], now_us: u64) -> Self {
+        let mut times = Self {
+            began_us: 0,
+            first_fault_us: None,
+            disturbed_us: 0,
+            now_us,
+        };
+        for (index, Record { at_us, event }) in records.iter().enumerate() {
+            if event.begins(Phase::Disturb) {
+                times.began_us = *at_us;
+                times.first_fault_us = None;
+            } else if begins_fault(&records[index..]) {
+                times.first_fault_us.get_or_insert(*at_us);
+            }
+            let is_change = matches!(
+                event,
+                Event::Process { .. }
+                    | Event::ProgramChanged { .. }
+                    | Event::Node {
+                        fact: Fact::ElectionWon { .. },
+                        ..
+                    }
+            );
+            if is_change || event.fault().is_some() || event.begins(Phase::Disturb) {
+                times.disturbed_us = *at_us;
+            }
+        }
+        times
+    }
+}
+
+/// The records until the drill has stopped waiting for its programs, and before they are told so.
+pub(super) fn until_judged(records: &[Record]) -> &[Record] {
+    let is_end = |record: &Record| {
+        record.event.begins(Phase::Audit) || record.event == Event::ProgramsOverdue
+    };
+    records.split_inclusive(is_end).next().unwrap_or_default()
 }
 
 impl<'a> Standing<'a> {
-    /// When the load has ended, and before the program is told so.
     #[must_use]
-    pub fn at_end(trace: &'a Trace, patterns: &Patterns, program: ClientNumber) -> Self {
-        let mut parts = trace
-            .records
-            .split_inclusive(|record| record.event.begins(Phase::Audit));
-        let under_load = parts.next().unwrap_or_default();
+    pub fn at_end(trace: &'a Trace, program: ClientNumber) -> Self {
+        let records = until_judged(&trace.records);
         let routes = Routes::new(trace.header.nodes.iter().map(|node| &node.slots));
-        let now_us = under_load.last().map_or(0, |record| record.at_us);
-        Self::of(under_load, &routes, patterns, program, now_us)
+        Self::of(
+            records,
+            &routes,
+            program,
+            records.last().map_or(0, |record| record.at_us),
+        )
     }
 
     /// `records` are those from the start until `now_us`.
     #[must_use]
-    pub fn of(
-        records: &'a [Record],
-        routes: &Routes,
-        patterns: &Patterns,
-        program: ClientNumber,
-        now_us: u64,
-    ) -> Self {
-        let mut standing = Self::new(Life::of(records, program), now_us);
-        let stop_us = standing.times.now_us;
-        let mut down = BTreeSet::new();
-        let until_stop = records.iter().take_while(|record| record.at_us <= stop_us);
-        for (index, &Record { at_us, ref event }) in until_stop.enumerate() {
-            if let Event::Attempt(attempt) = event
-                && attempt.client == program
-            {
-                standing.observe(
-                    Sent {
-                        attempt,
-                        at_us,
-                        index,
-                    },
-                    Kind::of(attempt, routes, patterns),
-                    &down,
-                );
-            } else if let Event::ProgramChanged {
-                client,
-                change: ProcessChange::Started,
-            } = *event
-                && client == program
-            {
-                standing.series = AllSeries::default();
-                standing.failing = None;
-                standing.is_silent_since_start = standing.has_worked;
-            } else if let Event::Process { node, change } = *event {
-                if let ProcessChange::Crashed(_) = change {
-                    down.insert(node);
-                    standing.series.lose_node(node, at_us);
-                } else {
-                    down.remove(&node);
-                }
-            } else if event.begins(Phase::Disturb) {
-                standing.times.first_fault_us = None;
-                standing.is_disturbed_early = false;
-            } else if event.begins(Phase::Heal) {
-                standing.times.healed_us = at_us;
-            } else if super::begins_fault(&records[index..]) {
-                standing.times.first_fault_us.get_or_insert(at_us);
-                standing.is_disturbed_early |= standing.series.by_kind.is_empty();
-            }
-        }
-        standing.conclude();
-        standing
-    }
-
-    fn conclude(&mut self) {
-        if self.life != Life::Down {
-            self.stops = self.series.stops(self.times);
-        }
-        // A monitor is meant to try dead nodes, and has no other commands that this could hold up.
-        if self.has_monitored_again && !self.has_worked && self.series.by_kind.is_empty() {
-            self.has_tried = false;
-            self.failing = None;
-        }
-    }
-
-    /// Its first failure, if a fault came before its first work. A part of the program may then never have begun.
-    #[must_use]
-    pub fn early_failure(&self) -> Option<Sent<'a>> {
-        self.first_failure
-            .filter(|_| self.is_disturbed_early && self.life == Life::Runs)
-    }
-
-    fn new(life: Life, now_us: u64) -> Self {
-        let (life, now_us) = match life {
-            // The end of the drill has ended it.
-            Life::Ended(at_us) if at_us >= now_us => (Life::Runs, now_us),
-            Life::Ended(at_us) => (life, at_us),
-            Life::Runs | Life::Stops(_) | Life::Down => (life, now_us),
+    pub fn of(records: &'a [Record], routes: &Routes, program: ClientNumber, now_us: u64) -> Self {
+        let life = Life::of(records, program).before(now_us);
+        let stop_us = if let Life::Ended(at_us) = life {
+            at_us
+        } else {
+            now_us
         };
-        Self {
+        let mut standing = Self {
             life,
             has_connected: false,
             has_tried: false,
             has_worked: false,
-            is_silent_since_start: false,
             unread: None,
             last_failure: None,
-            first_failure: None,
-            is_disturbed_early: false,
             failing: None,
-            stops: Vec::new(),
             has_monitored_again: false,
-            series: AllSeries::default(),
-            times: Times {
-                first_fault_us: None,
-                healed_us: now_us,
-                now_us,
-            },
+            has_sent_work: false,
+            by_shard: BTreeMap::new(),
+            times: Times::of(records, stop_us),
+        };
+        let mut routes = routes.clone();
+        for sent in attempts(records, program).take_while(|sent| sent.at_us <= stop_us) {
+            standing.observe(sent, &mut routes);
         }
+        // A monitor is meant to try dead nodes, and has no other commands that this could hold up.
+        if standing.has_monitored_again && !standing.has_sent_work {
+            standing.has_tried = false;
+            standing.failing = None;
+        }
+        standing
+    }
+
+    /// The commands that it still sends in vain. Right after a fault the cluster itself may be down, so that does not count.
+    pub fn still_failing(&self) -> impl Iterator<Item = Failing<'a>> {
+        let calm_us = self.times.disturbed_us.midpoint(self.times.now_us);
+        let failing = self.by_shard.values().copied();
+        failing.filter(move |Failing { last, .. }| {
+            let hangs = self.failing.is_some()
+                && last
+                    .attempt
+                    .ended_us
+                    .is_none_or(|ended_us| ended_us >= self.times.now_us);
+            self.life == Life::Runs
+                && last.attempt.purpose == Purpose::Work
+                && (last.at_us >= calm_us || hangs)
+        })
     }
 
     /// Whether more time may change its result.
-    #[must_use]
-    pub fn may_recover(&self) -> bool {
-        let has_not_begun = self.failed_start().is_some() || self.early_failure().is_some();
-        self.life == Life::Runs
-            && (has_not_begun || self.is_silent_since_start || !self.stops.is_empty())
+    pub(crate) fn may_recover(&self) -> bool {
+        let has_not_begun = self.life == Life::Runs && self.failing.is_some() && !self.has_worked;
+        has_not_begun || self.still_failing().next().is_some()
     }
 
-    /// Its failures, if it has not even been able to send a command since it started.
-    #[must_use]
-    pub fn failed_start(&self) -> Option<Failing<'a>> {
-        self.failing
-            .filter(|_| self.series.by_kind.is_empty() && self.life != Life::Down)
+    /// When the cluster last changed, or a command of it began to fail. Its time to recover counts from then.
+    pub(crate) fn troubled_us(&self) -> u64 {
+        self.still_failing()
+            .map(|failing| failing.since_us)
+            .fold(self.times.disturbed_us, u64::max)
     }
 
-    /// `down` are the nodes that do not run.
-    fn observe(
-        &mut self,
-        sent: Sent<'a>,
-        kinds: impl Iterator<Item = Kind<'a>>,
-        down: &BTreeSet<NodeNumber>,
-    ) {
+    /// Whether a node has refused its last command of some name, as with `NOREPLICAS`. Then it waits for the cluster.
+    pub(crate) fn is_refused(&self) -> bool {
+        self.by_shard
+            .values()
+            .any(|failing| failing.last.attempt.end == End::Failed)
+    }
+
+    fn observe(&mut self, sent: Sent<'a>, routes: &mut Routes) {
         let attempt = sent.attempt;
+        let has_hit_work = !routes.observe(attempt, sent.at_us).is_empty() || attempt.is_progress();
         let stop_us = self.times.now_us;
         let patience_us = match self.life {
             Life::Ended(_) => GIVES_UP_US,
@@ -240,34 +239,34 @@ impl<'a> Standing<'a> {
         let Some(is_served) = is_served(attempt, self.life, is_recent, stop_us) else {
             return;
         };
-        let is_in_vain =
-            attempt.is_unanswered() && attempt.node.is_some_and(|node| down.contains(&node));
-        let is_served = is_served && !is_in_vain;
-        self.add(attempt, is_served);
-        if attempt.purpose == Purpose::Work {
-            let is_open = attempt.ended_us.is_none_or(|ended_us| ended_us >= stop_us);
-            for kind in kinds {
-                self.series.add_work(kind, sent, is_served, is_open);
-            }
-        } else {
-            self.series.add_contact(sent, is_served);
-        }
+        self.count(attempt, is_served);
+        let continued = |earlier: Option<Failing<'a>>| Failing {
+            since_us: earlier.map_or(sent.at_us, |earlier| earlier.since_us),
+            last: sent,
+            has_hit_work: has_hit_work || earlier.is_some_and(|earlier| earlier.has_hit_work),
+        };
+        let destination = (
+            &*attempt.command,
+            attempt.slot.and_then(|slot| routes.shard(slot)),
+        );
+        let earlier = self.by_shard.remove(&destination);
         if !is_served {
-            self.first_failure.get_or_insert(sent);
-            self.failing = Some(Failing::continued(self.failing, sent));
-        } else if attempt.purpose == Purpose::Work || !self.series.has_failed_work(self.failing) {
+            self.by_shard.insert(destination, continued(earlier));
+            self.failing = Some(continued(self.failing));
+        } else if attempt.is_progress() || self.failing.is_some_and(|failing| !failing.has_hit_work)
+        {
             self.failing = None;
         }
     }
 
-    fn add(&mut self, attempt: &'a Attempt, is_served: bool) {
-        let is_work = attempt.purpose == Purpose::Work;
+    fn count(&mut self, attempt: &'a Attempt, is_served: bool) {
+        let is_work = attempt.is_progress();
         self.has_connected |= is_served;
+        self.has_sent_work |= is_work;
         self.has_tried |= is_work || !is_served;
         self.has_monitored_again |= self.last_failure.is_some()
             && attempt.end == End::Succeeded
             && MONITORING.contains(&&*attempt.command);
-        self.is_silent_since_start &= !is_work && is_served;
         if attempt.end == End::Unread {
             self.unread = self.unread.filter(|_| !is_work).or(Some(&attempt.command));
         } else if !is_served || is_work && attempt.end == End::Rejected {
@@ -281,9 +280,8 @@ impl<'a> Standing<'a> {
 /// `None` if the attempt shows nothing, because the program was interrupted at `stop_us`.
 fn is_served(attempt: &Attempt, life: Life, is_recent: bool, stop_us: u64) -> Option<bool> {
     let is_cut_short = (attempt.ended_us).is_none_or(|it| it.saturating_add(ENDS_US) >= stop_us);
-    let lacks_setup = (attempt.reply.as_deref()).is_some_and(|it| LACKS_SETUP.contains(&it));
     match attempt.end {
-        End::Rejected if lacks_setup && attempt.purpose == Purpose::Work => Some(false),
+        End::Rejected if attempt.lacks_setup() && attempt.purpose == Purpose::Work => Some(false),
         End::Succeeded | End::Rejected | End::Unread => Some(true),
         End::Open | End::TimedOut if attempt.may_block => Some(true),
         // It was still open then.

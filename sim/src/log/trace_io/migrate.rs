@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | 1 | has no versions of the data, and no number of its simulation |
 //! | 2 | does not list its evidence |
-//! | 8 | has some limits, their subjects and the numbers of its steps in its first records. It lists a step with `expect = "any"` twice, and no limit once more for each program |
+//! | 8 | has some limits, their subjects and the numbers of its steps in its first records. It lists a step with `expect = "any"` twice, and no limit once more for each program. Its attempts say what a run without faults has shown |
 
 use std::collections::BTreeSet;
 use std::io::BufRead;
@@ -12,6 +12,7 @@ use std::io::BufRead;
 use serde::Deserialize;
 
 use super::{Lines, TraceError};
+use crate::log::attempt::{Attempt, Shortfall};
 use crate::log::trace::{
     Event, Evidence, Header, LIVE_WORLD, Record, SCHEMA_VERSION, StepNumbers, Trace,
 };
@@ -41,6 +42,54 @@ enum HeaderLine {
     Steps {
         numbers: StepNumbers,
     },
+    RanWithoutFaults,
+}
+
+/// What a later run without faults has added to the record of an attempt or a silence.
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct Compared {
+    without_faults: Option<WithoutFaults>,
+    /// A kind of command that never began.
+    prevented: Option<Box<str>>,
+    #[serde(default)]
+    is_usual: bool,
+}
+
+#[derive(Deserialize, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+enum WithoutFaults {
+    GoesOn,
+    Ends,
+    TooRare,
+    Replaced,
+}
+
+impl Compared {
+    fn apply(self, record: &mut Record) -> Option<Event> {
+        if self.is_usual {
+            record.event = Event::MovedToHeader;
+        }
+        let Event::Attempt(attempt) = &mut record.event else {
+            return None;
+        };
+        attempt.is_last_needed = matches!(
+            self.without_faults,
+            Some(WithoutFaults::Ends | WithoutFaults::Replaced)
+        );
+        let has_stopped = self.without_faults == Some(WithoutFaults::GoesOn);
+        Some(Event::Shortfall(Box::new(Shortfall {
+            client: attempt.client,
+            kind: self
+                .prevented
+                .or(has_stopped.then(|| attempt.command.clone()))?,
+            shard: None,
+            is_proved: true,
+            success_us: Some(record.at_us),
+            per_hour: None,
+            last: Some(Attempt::clone(attempt)),
+        })))
+    }
 }
 
 /// `lines` has read the header.
@@ -48,7 +97,7 @@ pub(super) fn read(
     mut header: Header,
     lines: &mut Lines<impl BufRead>,
 ) -> Result<Trace, TraceError> {
-    let mut records = Vec::new();
+    let (mut records, mut shortfalls) = (Vec::new(), Vec::new());
     while lines.advance()? {
         let record = lines.parse("record").or_else(|error| {
             let line: HeaderLine = lines.parse("record").map_err(|_| error)?;
@@ -56,7 +105,11 @@ pub(super) fn read(
             let event = Event::MovedToHeader;
             Ok(Record { at_us: 0, event })
         });
-        records.push(record?);
+        let mut record = record?;
+        if matches!(record.event, Event::Attempt(_) | Event::Silence(_)) {
+            shortfalls.extend(lines.parse::<Compared>("record")?.apply(&mut record));
+        }
+        records.push(record);
     }
     if let Some(expected) = &mut header.expected {
         join_steps_with_both_outcomes(expected);
@@ -70,7 +123,9 @@ pub(super) fn read(
         header.evidence = evidence(&header, &records);
     }
     header.schema_version = SCHEMA_VERSION;
-    Ok(Trace { header, records })
+    let mut trace = Trace { header, records };
+    trace.add_after_load(shortfalls);
+    Ok(trace)
 }
 
 impl HeaderLine {
@@ -87,6 +142,7 @@ impl HeaderLine {
                 }
             }
             Self::Steps { numbers } => header.step_numbers = numbers,
+            Self::RanWithoutFaults => {}
         }
     }
 }

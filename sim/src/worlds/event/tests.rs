@@ -146,6 +146,7 @@ pub(super) fn world(seed: u64, rate_per_s: f64) -> Simulation {
         sticky: false,
         is_program: false,
         must_work: false,
+        program: Default::default(),
     };
     let workload = Workload {
         clients: vec![spec.clone()],

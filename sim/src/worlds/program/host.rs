@@ -144,12 +144,10 @@ impl ProgramHost {
                 host: plan.nodes.len() as HostNumber + client,
                 addresses: addresses.clone(),
                 program: program.clone(),
-                cluster: RefCell::new(ClusterAccess::new(
-                    addresses.of_programs(),
-                    password,
-                    plan.epoch_ms,
-                    seed,
-                )),
+                cluster: RefCell::new(ClusterAccess {
+                    is_baseline: scenario.is_baseline,
+                    ..ClusterAccess::new(addresses.of_programs(), password, plan.epoch_ms, seed)
+                }),
                 observed: RefCell::new(ObservedClient::new(client)),
                 requests: RefCell::default(),
                 running: OnceCell::new(),

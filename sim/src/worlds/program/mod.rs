@@ -53,6 +53,7 @@ pub struct ClusterAccess {
     /// The same moment on the clock of the program's host.
     began: Option<Instant>,
     seed: u64,
+    pub(crate) is_baseline: bool,
     is_over: Arc<AtomicBool>,
 }
 
@@ -94,6 +95,7 @@ impl ClusterAccess {
             epoch_ms,
             began: None,
             seed,
+            is_baseline: false,
             is_over: Arc::default(),
         }
     }
@@ -131,6 +133,11 @@ impl ClusterAccess {
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
+    }
+
+    #[must_use]
+    pub const fn is_baseline(&self) -> bool {
+        self.is_baseline
     }
 
     /// The seed of the run.

@@ -49,8 +49,8 @@ fn draw(seed: u64) -> (Settings, String) {
     };
     let lasts_ms = dice.random_range(300..8000);
     let faults = [
-        "crash = 'm1'".to_owned(),
-        "crash = 'm1', how = 'power-off'".to_owned(),
+        "crash = 'm1', returns = 'never'".to_owned(),
+        "crash = 'm1', how = 'power-off', returns = 'never'".to_owned(),
         format!("crash = 'm1', restart-after = '{lasts_ms}ms'"),
         format!("stall = 'm1', for = '{lasts_ms}ms'"),
         format!("stall = 'm2', for = '{lasts_ms}ms'"),
@@ -121,10 +121,9 @@ fn judge(seed: u64, prints: bool) -> Verdict {
     let drill = Drill::parse(&text).unwrap().seed(seed);
     let outcome = drill.program_with("shop", settings, shop::run);
     let outcome = outcome.run().unwrap();
-    let own: Count = match outcome.values("shop") {
-        Ok(mut values) => values.remove(&seed).unwrap(),
-        Err(error) => panic!("{error}\n{outcome}"),
-    };
+    // `values` is only for a run that has passed.
+    let value = outcome.summary.measures()[0].programs[0].value.as_ref();
+    let own: Count = serde_json::from_str(value.unwrap_or_else(|| panic!("{outcome}"))).unwrap();
     let limits = outcome.summary.all_expectations();
     let of = |measure| {
         limits

@@ -1,15 +1,17 @@
 //! Whether the faults of a run can have touched a program at all. Otherwise a test is green without a reason.
 
 use redrill_node::SlotRange;
-use redrill_sim::judge::programs::Life;
+use redrill_sim::judge::programs::{Fate, Life};
 use redrill_sim::log::attempt::{Attempt, Purpose};
+use serde::{Deserialize, Serialize};
 
 use super::Program;
-use crate::history::History;
+use crate::history::{History, NOTABLE_US};
 
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Exposure {
-    /// It has no key, the faults have no shard, or the result comes from a file.
+    /// It has no key, or the faults have no shard.
     #[default]
     Unknown,
     /// A fault has hit the program, or a shard that it uses.
@@ -37,7 +39,7 @@ impl Program<'_> {
             let targets = fault.targets(self.trace);
             targets.is_some_and(|targets| targets.clients.contains(&self.client))
         });
-        if is_target || work.clone().any(is_hit) {
+        if is_target || work.clone().any(is_hit) || self.has_felt_faults(history) {
             return Exposure::Hit;
         }
         match work.find_map(|attempt| attempt.key.as_deref()) {
@@ -46,6 +48,24 @@ impl Program<'_> {
             }
             Some(_) | None => Exposure::Unknown,
         }
+    }
+
+    /// It may have, if only through another shard.
+    fn has_felt_faults(&self, history: &History<'_>) -> bool {
+        let Some(fault_us) = history.first_fault_us() else {
+            return false;
+        };
+        let has_waited = history
+            .clients
+            .holds
+            .iter()
+            .any(|hold| hold.client == self.client);
+        let is_disturbed = |fate: &&Fate<'_>| {
+            let ended_us = fate.attempt.ended_us.unwrap_or(self.times.load_end_us());
+            let is_slow = !fate.attempt.may_block && ended_us >= fate.sent_us + NOTABLE_US;
+            ended_us >= fault_us && (is_slow || fate.attempt.has_failed() && !fate.is_cut_short)
+        };
+        has_waited || self.shortfalls().next().is_some() || self.fates.iter().any(is_disturbed)
     }
 
     /// A check after the drill is no work under faults.
@@ -65,9 +85,9 @@ impl Program<'_> {
             !is_over && fate.sent_us < self.times.load_end_us()
         });
         self.standing.unread.is_none()
-            && self.standing.stops.iter().all(|stop| !stop.is_for_good())
+            && self.shortfalls().next().is_none()
             && !holds.any(|hold| hold.client == self.client)
-            && !under_faults.any(|fate| fate.attempt.purpose == Purpose::Work)
+            && !under_faults.any(|fate| fate.attempt.is_progress())
     }
 }
 

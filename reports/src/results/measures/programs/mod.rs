@@ -1,16 +1,14 @@
 //! How each program of the user has done.
 
 mod exposure;
-mod hidden_waits;
+mod partly_stuck;
 mod problem;
 mod repeated;
 mod verdict;
 
-use std::cell::LazyCell;
-
 use redrill_sim::checkers::Findings;
-use redrill_sim::judge::programs::{Fate, Patterns, Standing, cut_short, fates};
-use redrill_sim::log::attempt::{End, Purpose, WithoutFaults};
+use redrill_sim::judge::programs::{Fate, Standing, cut_short, fates};
+use redrill_sim::log::attempt::{End, Purpose};
 use redrill_sim::trace::{ClientInfo, ClientNumber, Event, Evidence, Outcome, Trace};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
@@ -68,8 +66,12 @@ pub struct ProgramResult {
     /// What it has handed over to its test, as JSON. No file has it.
     #[serde(skip)]
     pub value: Option<String>,
-    #[serde(skip)]
     pub(crate) exposure: Exposure,
+    /// Whether the run has faults, and the drill wants one to hit it in some seed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) must_be_hit: bool,
+    #[serde(skip)]
+    pub(crate) is_partly_stuck: bool,
     /// Its commands that it [may have given up](Fate::is_overtaken) before their reply.
     #[serde(skip)]
     pub(crate) overtaken: u64,
@@ -161,7 +163,6 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
     let History {
         trace, times, part, ..
     } = history;
-    let patterns = LazyCell::new(|| Patterns::learn(&trace.records));
     let fates = fates(trace, &findings.ledger);
     let clients = (0..)
         .zip(&trace.header.clients)
@@ -173,8 +174,7 @@ pub(super) fn all(history: &History<'_>, findings: &Findings, is_down: bool) -> 
             part: *part,
             client,
             info,
-            patterns: &patterns,
-            standing: Standing::at_end(trace, &patterns, client),
+            standing: Standing::at_end(trace, client),
             fates: fates
                 .iter()
                 .filter(|it| it.attempt.client == client)
@@ -228,7 +228,6 @@ struct Program<'a> {
     part: Part<'a>,
     client: ClientNumber,
     info: &'a ClientInfo,
-    patterns: &'a Patterns,
     standing: Standing<'a>,
     fates: Vec<&'a Fate<'a>>,
 }
@@ -255,8 +254,8 @@ impl Program<'_> {
         let cut_short =
             self.info.must_work && cut_short(self.trace).any(|client| client == self.client);
         let mut unchecked_commands = self.unchecked_commands();
-        unchecked_commands.extend(self.locked_out(history));
-        unchecked_commands.extend(self.partly_stuck(history));
+        let partly_stuck = self.partly_stuck(history);
+        unchecked_commands.extend(partly_stuck.clone());
         if self.info.must_work && problems.is_empty() && !around.has_error {
             unchecked_commands.extend(self.without_work());
         }
@@ -273,6 +272,14 @@ impl Program<'_> {
             unchecked_commands,
             cut_short,
             exposure,
+            must_be_hit: history.first_fault_us().is_some()
+                && self
+                    .trace
+                    .header
+                    .expected
+                    .iter()
+                    .any(|expected| expected.must_be_hit.contains(&self.info.name)),
+            is_partly_stuck: partly_stuck.is_some(),
             repeated_writes: Some(self.repeated_writes()),
             ..self.counts()
         })
@@ -305,7 +312,8 @@ impl Program<'_> {
             } else if attempt.purpose == Purpose::Work && attempt.end == End::Succeeded {
                 result.succeeded += 1;
                 since_us = None;
-            } else if attempt.is_subscription() && attempt.end == End::Unread {
+            } else if attempt.is_subscription() && !attempt.has_failed() && attempt.reply.is_none()
+            {
                 result.succeeded += 1;
             }
         }
@@ -326,10 +334,6 @@ impl Program<'_> {
         let unanswered = self.note_on(|it| it.is_executed_unanswered() && !it.is_cut_short);
         let mut notes = Vec::from_iter(unanswered.into_iter().chain(self.note_on(|it| it.is_lost)));
         notes.extend(self.flush());
-        let mut records = self.trace.records.iter();
-        if self.info.must_work && records.any(|record| record.event == Event::RanWithoutFaults) {
-            notes.push(format!("{name} also ran without faults, for a comparison."));
-        }
         if *exposure == Exposure::EndedEarly {
             notes.push(format!(
                 "{name} sent no data command after the first fault."
@@ -370,7 +374,7 @@ impl Program<'_> {
     fn missing_verdict(&self) -> String {
         format!(
             "SIGTERM ended {} when the drill was over, so its own checks gave no verdict. Let a service \
-             handle SIGTERM and exit with the result, and give a long test suite a higher duration.",
+             handle SIGTERM and exit with the result, or give its [[program]] endless = true.",
             self.info.name
         )
     }
@@ -389,10 +393,6 @@ impl Program<'_> {
                 "Not checked: a connection of {name}, which redrill cannot read after {why}."
             ),
         }));
-        let mut stops = self.standing.stops.iter();
-        let rare =
-            stops.find(|stop| stop.last.attempt.without_faults == Some(WithoutFaults::TooRare));
-        notes.extend(rare.map(|stop| format!("Not checked: whether {name} sends {} again. It is too rare to tell; raise converge-within.", self.kind_words(stop))));
         notes.extend(self.always_rejected());
         notes
     }

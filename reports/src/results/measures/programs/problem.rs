@@ -35,6 +35,10 @@ pub enum ProblemKind {
     NeverWorked,
     /// A kind of command has stopped for good.
     Stopped,
+    /// A kind of command stays clearly below its usual rate.
+    Slow,
+    /// A kind of command seems not to have recovered, but is too rare to tell.
+    TooRare,
     /// It ended without an error right after a failure.
     GaveUp,
     /// It sent no command, or it is a test suite that did not get to its end.
@@ -54,9 +58,10 @@ impl ProblemKind {
             | Self::Hung
             | Self::NeverWorked
             | Self::Stopped
+            | Self::Slow
             | Self::Repeated
             | Self::Late => true,
-            Self::GaveUp | Self::Idle => false,
+            Self::TooRare | Self::GaveUp | Self::Idle => false,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The problems of one program. Its own exit code comes first, and then what its commands show.
 
-use redrill_sim::judge::programs::{Keys, Kind, Life, Routes, Stop, Symptom, own_end_us};
-use redrill_sim::log::attempt::{Attempt, End, Purpose, WithoutFaults};
+use redrill_sim::judge::programs::{Life, Routes, own_end_us};
+use redrill_sim::log::attempt::{Attempt, End, MESSAGE, Purpose, Shortfall};
 use redrill_sim::log::output::{Excerpt, PANICKED, SEARCHED_LINES};
 use redrill_sim::scenario::CrashKind;
 use redrill_sim::trace::{Event, ProcessChange, Record};
@@ -109,8 +109,7 @@ impl Program<'_> {
     pub(super) fn problem_in_commands(&self, around: Surroundings) -> Option<Problem> {
         let standing = &self.standing;
         let end_us = self.times.load_end_us();
-        let prevented = self.prevented();
-        if !around.has_witness && prevented.is_none() {
+        if !around.has_witness && self.shortfalls().next().is_none() {
             let what = if standing.has_connected {
                 "only connected to the cluster"
             } else {
@@ -119,47 +118,52 @@ impl Program<'_> {
             let words = format!("{what}, so the run says nothing about it{}", self.remarks());
             return Some(self.problem(ProblemKind::Idle, end_us, &words));
         }
-        let failure = self
-            .ended_early()
-            .or_else(|| self.never_worked())
-            .or_else(|| self.stopped(around))
-            .or(prevented);
-        failure.filter(|_| !around.is_down).or_else(|| {
-            let words = "sent no command after it was started again, so the run does not show that it works";
-            let is_idle = standing.is_silent_since_start && standing.life != Life::Down;
-            is_idle.then(|| self.problem(ProblemKind::Idle, end_us, words))
+        if around.is_down {
+            return None;
+        }
+        let (proved, rare): (Vec<_>, Vec<_>) =
+            self.shortfalls().partition(|shortfall| shortfall.is_proved);
+        let of_baseline = |shortfalls: &[&Shortfall]| {
+            (!around.has_error)
+                .then(|| self.shortfall(shortfalls))
+                .flatten()
+        };
+        if let Life::Ended(ended_us) = standing.life {
+            return self
+                .ended_early(ended_us, &proved)
+                .or_else(|| self.never_worked())
+                .or_else(|| self.gave_up());
+        }
+        self.never_worked()
+            .or_else(|| of_baseline(&proved))
+            .or_else(|| self.still_fails())
+            .or_else(|| of_baseline(&rare))
+    }
+
+    /// Those of patterns come first, because a drill can name them.
+    pub(super) fn shortfalls(&self) -> impl Iterator<Item = &Shortfall> {
+        self.trace.records.iter().filter_map(|record| {
+            let Event::Shortfall(shortfall) = &record.event else {
+                return None;
+            };
+            (shortfall.client == self.client).then_some(&**shortfall)
         })
     }
 
     /// For a service that exits without an error, as Python does when an exception has ended its last thread.
-    fn ended_early(&self) -> Option<Problem> {
-        let Life::Ended(ended_us) = self.standing.life else {
-            return None;
-        };
-        let mut stops = self.standing.stops.iter();
-        let stop =
-            stops.find(|stop| stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn))?;
+    fn ended_early(&self, ended_us: u64, shortfalls: &[&Shortfall]) -> Option<Problem> {
         let words = format!(
             "failed: it ended without an error at {}, but kept working in a run without faults",
             self.time(ended_us)
         );
         Some(Problem {
-            details: stop
-                .failure
-                .map(|failure| self.attempt_words(failure.attempt)),
-            subject: Some(stop.kind.command.to_owned()),
+            subject: Some(command_of(shortfalls.first()?).to_owned()),
+            details: self
+                .standing
+                .last_failure
+                .map(|failure| self.attempt_words(failure)),
             ..self.problem(ProblemKind::Stopped, ended_us, &words)
         })
-    }
-
-    /// For a part of the program that has not survived its start.
-    fn prevented(&self) -> Option<Problem> {
-        let failure = self.standing.early_failure()?;
-        let kind = failure.attempt.prevented.as_deref()?;
-        let words = format!(
-            "after a fault during its start, it sent {kind} once at most, but kept sending it in a run without faults"
-        );
-        Some(self.failure(ProblemKind::Stopped, failure.at_us, &words))
     }
 
     fn never_worked(&self) -> Option<Problem> {
@@ -177,68 +181,108 @@ impl Program<'_> {
         })
     }
 
-    fn stopped(&self, around: Surroundings) -> Option<Problem> {
-        let standing = &self.standing;
-        let failing = match standing.life {
-            Life::Ended(_) => Some(standing.failing?),
-            Life::Runs | Life::Stops(_) | Life::Down => standing.failed_start(),
-        };
-        if let Some(failing) = failing {
-            let words = format!(
-                "it never worked again after {}",
-                self.time(failing.since_us)
-            );
-            return Some(Problem {
-                details: Some(self.attempt_words(failing.last.attempt)),
-                ..self.failure(ProblemKind::Stopped, failing.since_us, &words)
-            });
-        }
-        let is_own = |stop: &&Stop<'_>| !around.has_error || stop.symptom == Symptom::StillFails;
-        let stops = standing.stops.iter().filter(|stop| stop.is_for_good());
-        self.stopped_kinds(&stops.filter(is_own).collect::<Vec<_>>())
-    }
-
-    fn stopped_kinds(&self, stops: &[&Stop<'_>]) -> Option<Problem> {
-        let first = stops.first()?;
-        let words = self.stop_words(first);
-        let mut details = match first.failure {
-            Some(failure) => self.attempt_words(failure.attempt),
-            None => "the program no longer sent it".to_owned(),
-        };
-        let names_key = first
-            .failure
-            .is_some_and(|failure| failure.attempt.key.is_some());
-        if let Some(key) = first.last.attempt.key.as_ref().filter(|_| !names_key) {
-            details += &format!("; its last key was `{key}`");
-        }
-        let mut others: Vec<&str> = stops.iter().map(|stop| stop.kind.command).collect();
-        others.retain(|command| *command != first.kind.command);
-        others.sort_unstable();
-        others.dedup();
-        if !others.is_empty() {
-            details += &format!("; {} stopped too", redrill_sim::words::list(&others));
-        }
+    fn gave_up(&self) -> Option<Problem> {
+        let failing = self.standing.failing?;
+        let words = format!(
+            "it never worked again after {}",
+            self.time(failing.since_us)
+        );
         Some(Problem {
-            details: Some(details),
-            subject: Some(first.kind.command.to_owned()),
-            ..self.failure(ProblemKind::Stopped, first.since_us, &words)
+            details: Some(self.attempt_words(failing.last.attempt)),
+            ..self.failure(ProblemKind::Stopped, failing.since_us, &words)
         })
     }
 
-    fn stop_words(&self, stop: &Stop<'_>) -> String {
-        let (kind, since) = (self.kind_words(stop), self.time(stop.since_us));
+    /// That needs no baseline.
+    fn still_fails(&self) -> Option<Problem> {
+        let failing = self
+            .standing
+            .still_failing()
+            .min_by_key(|failing| failing.since_us)?;
+        let attempt = failing.last.attempt;
         let routes = Routes::new(self.trace.header.nodes.iter().map(|node| &node.slots));
-        let is_of_kind = |attempt: &Attempt| {
-            Kind::of(attempt, &routes, self.patterns).any(|kind| kind == stop.kind)
+        let kind = self.kind_words(
+            &attempt.command,
+            attempt.slot.and_then(|slot| routes.shard(slot)),
+        );
+        let words = format!(
+            "{kind} never worked again after {}",
+            self.time(failing.since_us)
+        );
+        Some(Problem {
+            details: Some(self.attempt_words(attempt)),
+            subject: Some(attempt.command.to_string()),
+            ..self.failure(ProblemKind::Stopped, failing.since_us, &words)
+        })
+    }
+
+    /// Tells the worst one: a kind that has stopped comes before one that is slow.
+    fn shortfall(&self, all: &[&Shortfall]) -> Option<Problem> {
+        let slow_rates = |shortfall: &Shortfall| shortfall.per_hour.filter(|[now, _]| *now > 0);
+        let worst = all
+            .iter()
+            .min_by_key(|shortfall| slow_rates(shortfall).is_some())?;
+        let (kind, command) = (self.kind_words(&worst.kind, worst.shard), command_of(worst));
+        let since_us = worst.success_us.unwrap_or(self.times.formed_us);
+        let (problem, words, detail) = match slow_rates(worst) {
+            _ if !worst.is_proved => (
+                ProblemKind::TooRare,
+                format!("may not have recovered, but {kind} is too rare to tell"),
+                Some("raise converge-within".to_owned()),
+            ),
+            Some([now, usual]) => (
+                ProblemKind::Slow,
+                format!("has not fully recovered: {kind} stays below its rate without faults"),
+                Some(format!(
+                    "at the end it succeeded {} times a second instead of {}",
+                    per_second(now),
+                    per_second(usual)
+                )),
+            ),
+            None => (
+                ProblemKind::Stopped,
+                format!("failed: {}", self.stop_words(&kind, worst)),
+                worst.last.as_ref().map(|last| self.attempt_words(last)),
+            ),
         };
-        if let Some(late) = self.too_late(is_of_kind) {
-            format!("{kind} stopped after {since}, and worked again {late}")
-        } else if stop.last.attempt.without_faults == Some(WithoutFaults::GoesOn) {
+        let mut others: Vec<&str> = all.iter().map(|shortfall| command_of(shortfall)).collect();
+        others.retain(|other| *other != command);
+        others.sort_unstable();
+        others.dedup();
+        let others = (!others.is_empty())
+            .then(|| format!("so it is with {}", redrill_sim::words::list(&others)));
+        // A program that keeps trying in vain has not meant to stop.
+        let way_out = self.standing.failing.is_none().then(|| {
             format!(
-                "{kind} never worked again after {since}, but kept working in a run without faults"
+                "if that is intended, add may-stop = [{:?}] to its [[program]]",
+                worst.kind
             )
-        } else {
-            format!("{kind} never worked again after {since}")
+        });
+        let details: Vec<String> = detail.into_iter().chain(others).chain(way_out).collect();
+        Some(Problem {
+            details: Some(details.join("; ")),
+            subject: Some(command.to_owned()),
+            ..self.problem(problem, since_us, &words)
+        })
+    }
+
+    fn stop_words(&self, kind: &str, shortfall: &Shortfall) -> String {
+        let Some(success_us) = shortfall.success_us else {
+            return format!(
+                "{kind} did not work at the end, but kept working in a run without faults"
+            );
+        };
+        let since = self.time(success_us);
+        let last = shortfall.last.as_ref();
+        let is_same = |attempt: &Attempt| {
+            &*attempt.command == command_of(shortfall)
+                && last.is_some_and(|last| last.key == attempt.key)
+        };
+        match self.too_late(is_same) {
+            Some(late) => format!("{kind} stopped after {since}, and worked again {late}"),
+            None => format!(
+                "{kind} never worked again after {since}, but kept working in a run without faults"
+            ),
         }
     }
 
@@ -257,13 +301,15 @@ impl Program<'_> {
     }
 
     /// `SET with the slots of m1`, or `SET order`
-    pub(super) fn kind_words(&self, stop: &Stop<'_>) -> String {
-        let command = stop.kind.command;
-        match stop.kind.keys {
-            Keys::OfShard(None) | Keys::WithWord("") => command.to_owned(),
-            Keys::OfShard(shard) => format!("{command} with the slots of {}", self.node(shard)),
-            Keys::WithWord(word) => format!("{command} {word}"),
-            Keys::Like(pattern) => format!("{command} {pattern}").trim_end().to_owned(),
+    fn kind_words(&self, kind: &str, shard: Option<u16>) -> String {
+        let kind = kind.replacen(
+            MESSAGE,
+            "the delivery of messages",
+            usize::from(kind.starts_with(MESSAGE)),
+        );
+        match shard {
+            Some(_) => format!("{kind} with the slots of {}", self.node(shard)),
+            None => kind,
         }
     }
 
@@ -318,7 +364,7 @@ impl Program<'_> {
         };
         match attempt.purpose {
             Purpose::Connect => format!("its last attempt, a connect to {node}, {end}"),
-            Purpose::Upkeep | Purpose::Work => {
+            Purpose::Upkeep | Purpose::Work | Purpose::Message => {
                 format!("its last attempt, `{}` to {node}, {end}", attempt.words())
             }
         }
@@ -328,4 +374,13 @@ impl Program<'_> {
         let node = node.and_then(|it| self.trace.header.nodes.get(usize::from(it)));
         node.map_or("an address without a node", |it| &it.name)
     }
+}
+
+fn command_of(shortfall: &Shortfall) -> &str {
+    shortfall.kind.split(' ').next().unwrap_or_default()
+}
+
+fn per_second(per_hour: u64) -> String {
+    let rate = per_hour as f64 / 3600.0;
+    format!("{rate:.*}", if rate < 9.95 { 1 } else { 0 })
 }

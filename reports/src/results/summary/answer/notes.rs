@@ -37,7 +37,10 @@ impl Assessment<'_> {
     /// The problems of the user's code that do not change the verdict.
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
-        let spared = self.spared_programs().into_iter().map(|said| said.text);
+        let spared = self
+            .spared_programs(false)
+            .into_iter()
+            .map(|said| said.text);
         self.repeated_writes().into_iter().chain(spared).collect()
     }
 

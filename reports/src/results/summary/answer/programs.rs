@@ -35,9 +35,21 @@ impl<'a> Shown<'a> {
     /// Whether the trouble is with a program, so that no change of the cluster would end it.
     pub(super) fn blames_program(self) -> bool {
         let is_at_fault = |program: &ProgramResult| {
-            !program.problems.is_empty() || program.exposure == Exposure::EndedEarly
+            !program.problems.is_empty()
+                || program.repetition().is_some()
+                || matches!(program.exposure, Exposure::EndedEarly | Exposure::Spared(_))
         };
-        self.has_late_program() || self.measures.programs.iter().any(is_at_fault)
+        let has_stalled_kind = self
+            .facts
+            .programs
+            .iter()
+            .any(|own| own.stalled_kind.is_some());
+        let has_failed_code =
+            self.summary.unmeasured_error().is_some() && !self.facts.programs.is_empty();
+        self.has_late_program()
+            || has_stalled_kind
+            || has_failed_code
+            || self.measures.programs.iter().any(is_at_fault)
     }
 
     pub(super) fn has_standstill(self) -> bool {
@@ -82,6 +94,10 @@ impl<'a> Assessment<'a> {
                 continue;
             };
             let names = &run.facts.names;
+            if let Some(kind) = &own.stalled_kind {
+                all.push(standstill.said_of_kind(kind, names));
+                continue;
+            }
             all.push(standstill.said(self.runs.len() > 1, names));
             all.extend(run.lateness(own).map(|late| late.said(names)));
         }

@@ -1,5 +1,7 @@
 //! What a passing test must not hide about a program: that the faults have missed it, or that it was stuck.
 
+use std::collections::BTreeSet;
+
 use indexmap::IndexMap;
 
 use super::{Assessment, Shown};
@@ -8,29 +10,27 @@ use crate::results::measures::programs::{Exposure, STUCK_US};
 use crate::results::words::{Said, paragraph, programs};
 
 impl<'a> Assessment<'a> {
-    /// One sentence for each program that no fault of any run has hit.
-    pub(super) fn spared_programs(&self) -> Vec<Said> {
+    /// One sentence for each program that no fault of any run has hit, among those for which that decides the verdict, or
+    /// among the others.
+    pub(in crate::results::summary) fn spared_programs(&self, must_be_hit: bool) -> Vec<Said> {
         let mut by_program = IndexMap::<&str, Vec<&Exposure>>::new();
-        let late = Vec::from_iter(
-            self.late_programs()
-                .map(|(late, _, run)| run.facts.names.client(late.standstill.client)),
-        );
-        for program in self.measures().flat_map(|run| &run.programs) {
-            // A fault has stopped it, if only through another shard.
-            let is_stopped = !program.failures.is_empty() || late.contains(&&*program.name);
-            let exposure = if is_stopped {
-                &Exposure::Hit
-            } else {
-                &program.exposure
-            };
-            by_program.entry(&program.name).or_default().push(exposure);
+        let programs = self.measures().flat_map(|run| &run.programs);
+        for program in programs.clone() {
+            by_program
+                .entry(&program.name)
+                .or_default()
+                .push(&program.exposure);
         }
+        let decisive: BTreeSet<&str> = programs
+            .filter(|program| program.must_be_hit)
+            .map(|program| &*program.name)
+            .collect();
         let all = by_program.values().flatten();
         let has_tested_program = all
             .clone()
             .any(|exposure| matches!(exposure, Exposure::Hit | Exposure::Spared(_)));
         let each = by_program.iter().filter_map(|(name, exposures)| {
-            if exposures.contains(&&Exposure::Hit) {
+            if exposures.contains(&&Exposure::Hit) || decisive.contains(name) != must_be_hit {
                 return None;
             }
             exposures.iter().find_map(|exposure| match exposure {
@@ -41,6 +41,15 @@ impl<'a> Assessment<'a> {
             })
         });
         each.collect()
+    }
+
+    /// Why these runs together have tested nothing, with the way out.
+    #[must_use]
+    pub fn untested(&self) -> Option<String> {
+        let mut all = self.spared_programs(true);
+        all.first()?;
+        all.push(programs::may_be_untested());
+        Some(paragraph(&all))
     }
 
     /// Each with its longest standstill.

@@ -11,7 +11,7 @@ use crate::results::expectations::{EvaluatedExpectation, ExpectationOutcome};
 use crate::results::measures::{ShardLoss, Subject};
 use crate::results::summary::failures::{misses_too, why_undecided};
 use crate::results::summary::{DrillOutcome, Issue, RunSummary, measured};
-use crate::results::words::{Said, verdict};
+use crate::results::words::{Said, programs, verdict};
 
 /// Of the kinds of issues.
 const MOST: usize = 4;
@@ -29,7 +29,12 @@ impl Assessment<'_> {
         }
         // What could not be judged does not change such a verdict.
         if self.outcome() > DrillOutcome::Inconclusive {
-            issues.retain(|issue| !matches!(issue, Issue::NotJudged(_) | Issue::Caveat(_)));
+            issues.retain(|issue| {
+                !matches!(
+                    issue,
+                    Issue::NotJudged(_) | Issue::Untested(_) | Issue::Caveat(_)
+                )
+            });
         }
         issues.sort_by_key(|issue| issue.key());
         // Several limits can share a line.
@@ -130,6 +135,11 @@ impl Assessment<'_> {
             }
             Issue::Step(step, number) => vec![verdict::missed_step(step, number)],
             Issue::Limit(limit) => vec![self.of_limit(limit)],
+            Issue::Untested(_) => [
+                self.spared_programs(true),
+                vec![programs::may_be_untested()],
+            ]
+            .concat(),
             Issue::Interrupted => vec![verdict::interrupted(self.runs.len())],
             Issue::NotJudged(_) => {
                 let reasons: BTreeSet<&str> = runs

@@ -66,7 +66,7 @@ pub(super) fn finish(lab: &Lab) -> Result<(), String> {
 }
 
 fn repair(idle: Drill, at_ms: u32, seed: u64) -> Option<Attempt> {
-    let sick = idle.set(&format!("duration={at_ms}ms")).ok()?;
+    let sick = idle.set(format!("duration={at_ms}ms")).ok()?;
     let mut steps = sick.scenario().steps.iter();
     let has_dead_nodes = steps.any(|step| matches!(step.action.effect(), Effect::Ends(_)));
     let is_down = run(&sick, seed)?

@@ -4,7 +4,7 @@ use redrill_testing::Dice;
 
 /// It writes one key, and takes a long pause when no node accepts that.
 pub(super) const PROGRAM: &str = r#"
-import os, socket, time
+import os, signal, socket, time
 
 def is_written(address):
     host, port = address.rsplit(":", 1)
@@ -23,6 +23,7 @@ def work(seconds, pause):
         time.sleep(0.2 if master else pause)
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
     work(3600, 10)
 "#;
 

@@ -104,7 +104,7 @@ asyncio.run(main())",
 #[test]
 fn the_writes_of_a_program_move_with_their_slot_and_are_lost_with_its_new_master() {
     needs!(RedisServer, RedisPy);
-    let moved = "[[step]]\nat = '1s'\nmove-slots = { slots = '15495', from = 'm3', to = 'm2' }\n";
+    let moved = "[[program]]\noptional = true\n[[step]]\nat = '1s'\nmove-slots = { slots = '15495', from = 'm3', to = 'm2' }\n";
     let restart = "[[step]]\nat = '3s'\ncrash = 'm2'\nrestart-after = '300ms'\nexpect = 'any'\n[expect]\nloss = 'any'\n";
     for (steps, lost) in [(moved.to_owned(), 0), (format!("{moved}{restart}"), 20)] {
         let drill = Drill::new(&steps);
@@ -138,7 +138,9 @@ fn keys_that_expire_hide_a_loss_only_if_they_are_gone_before_the_failover() {
 #[test]
 fn writes_that_a_script_has_deleted_without_declaring_their_keys_are_not_lost() {
     needs!(RedisServer, RedisPy);
-    let drill = Drill::new("[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n");
+    let drill = Drill::new(
+        "[[step]]\nat = '1s'\ncrash = 'm3'\nrestart-after = '5s'\n[[program]]\noptional = true\n",
+    );
     let command = drill.python(
         "client = redis.RedisCluster.from_url(URL)
 for job in range(40): client.set(f'{{a}}job:{job}', 1)
@@ -433,7 +435,9 @@ time.sleep(999)";
 #[test]
 fn a_program_finds_a_node_that_has_moved_by_the_name_of_the_service() {
     needs!(RedisServer, RedisPy);
-    let drill = Drill::new("[[step]]\nat = \"1s\"\nrestart = \"r1\"\naddress = \"new\"\n");
+    let drill = Drill::new(
+        "[[step]]\nat = \"1s\"\nrestart = \"r1\"\naddress = \"new\"\n[[program]]\noptional = true\n",
+    );
     let command = drill.python(
         "time.sleep(4)
 ids = {redis.Redis.from_url(URL).execute_command('CLUSTER', 'MYID') for _ in range(6)}

@@ -69,7 +69,7 @@ fn json(swept: &SweepResult) -> String {
 fn run_with(timeout: &str, seed: u64) -> Run {
     let drill = Drill::parse(DRILL).unwrap();
     let drill = drill
-        .set(&format!("config.cluster-node-timeout={timeout}"))
+        .set(format!("config.cluster-node-timeout={timeout}"))
         .unwrap();
     run(drill.scenario(), seed, WorldKind::Event).unwrap()
 }

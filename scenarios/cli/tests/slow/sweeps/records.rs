@@ -49,7 +49,7 @@ fn an_interrupted_record_keeps_its_pause_and_can_be_continued() {
             .unwrap()
             .contains(",usual-rtt,")
     );
-    let drill = redrill::Drill::parse(&format!("weather.records = {:?}", folder.path())).unwrap();
+    let drill = redrill::Drill::parse(format!("weather.records = {:?}", folder.path())).unwrap();
     let mut pauses = drill.scenario().weather.recorded_pauses.iter();
     assert!(pauses.any(|it| it.node == Some(0) && it.lasts_us > 500_000));
 }

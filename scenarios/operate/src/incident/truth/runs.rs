@@ -61,11 +61,11 @@ fn run(seed: u64) -> Option<Trace> {
     servers.push("redis-server".into());
     let server = &servers[(seed / 2) as usize % servers.len()];
     let drill = match seed % 2 {
-        _ if Trouble::of_seed(seed).is_some() => Drill::parse(&Trouble::of_seed(seed)?.drill(seed))
+        _ if Trouble::of_seed(seed).is_some() => Drill::parse(Trouble::of_seed(seed)?.drill(seed))
             .unwrap()
             .server(server)
             .unwrap(),
-        0 => Drill::parse(&plain(seed)).unwrap().server(server).unwrap(),
+        0 => Drill::parse(plain(seed)).unwrap().server(server).unwrap(),
         _ => (0..20).find_map(|attempt| {
             Drill::parse(&wild(seed * 20 + attempt)?)
                 .ok()?

@@ -10,7 +10,7 @@ use redrill_reports::search::{Breaks, Line, Missed, Point, SearchData, Subject, 
 use redrill_reports::summary::{DrillOutcome, Invocation};
 use redrill_sim::limits::RUNS;
 use redrill_sim::scenario::Scenario;
-use redrill_sim::{RunError, WorldKind, run};
+use redrill_sim::{Baselines, RunError, WorldKind};
 
 use super::plan::{Options, check_axes, combinations};
 use super::variant::Variant;
@@ -68,6 +68,7 @@ pub struct Search {
     scale: Scale,
     lines: Vec<PlannedLine>,
     limits: Limits,
+    baselines: Baselines,
     seeds: Seeds,
     subject: Subject,
     warnings: Vec<Diagnostic>,
@@ -168,6 +169,7 @@ impl Search {
             servers,
             world,
             limits,
+            baselines: Baselines::default(),
         };
         let own_seeds = search.seeds.shard.seed_count(&search.seeds.all);
         RUNS.check(own_seeds.saturating_mul(USUAL_VALUES * search.lines.len() as u64))?;
@@ -246,7 +248,7 @@ impl Search {
         if let Limits::Given(limits) = &self.limits {
             scenario.expectations.extend(limits.clone());
         }
-        let run = run(&scenario, key.seed, self.world);
+        let run = self.baselines.run(&scenario, key.seed, self.world);
         let summary = judge(&scenario, key.seed, &|_| (), run, &command, &|_| ())?;
         Ok(self.limits.judge(&scenario, &summary))
     }

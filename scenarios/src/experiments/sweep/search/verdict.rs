@@ -166,7 +166,7 @@ impl Limits {
             // A search passes through the lengths that are too short for a failover, so such an outage is no surprise.
             Issue::RefusedReplica | Issue::UnexpectedOutage(_) => false,
             // It causes harm on purpose, and gives no verdict that a caveat could weaken.
-            Issue::UnexpectedLoss(_) | Issue::Caveat(_) => false,
+            Issue::UnexpectedLoss(_) | Issue::Caveat(_) | Issue::Untested(_) => false,
         }
     }
 }
@@ -230,6 +230,7 @@ fn why(issue: Issue<'_>, run: &RunSummary) -> String {
         | Issue::UnexpectedOutage(_)
         | Issue::UnexpectedLoss(_)
         | Issue::Caveat(_)
+        | Issue::Untested(_)
         | Issue::Interrupted => Assessment::new([run], &[]).headline(),
     }
 }

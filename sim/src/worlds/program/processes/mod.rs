@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use redrill_process::Launch;
-use redrill_tracer::{Host, Tracer};
+use redrill_tracer::{Host, Stuck, Tracer};
 
 use crate::director::plan::Plan;
 use crate::director::world::Hosts;
@@ -22,9 +22,10 @@ use crate::log::trace::{ClientNumber, ProcessChange};
 use crate::machine::addresses::Addresses;
 use crate::machine::tcp::NEVER;
 use crate::scenario::login::Login;
-use crate::scenario::{CrashKind, Scenario};
+use crate::scenario::{CrashKind, Origin, Scenario};
 use crate::worlds::live::Respond;
 use crate::worlds::net::Net;
+use crate::worlds::run::{ENDLESS, WITHOUT_FAULTS};
 use crate::worlds::run_folder::{RunFolder, folder_error};
 pub(in crate::worlds) use connections::Traced;
 use connections::{CONTROL, Connections};
@@ -109,6 +110,12 @@ impl<'a> Processes<'a> {
         };
         let added = self.variables.iter().map(|it| (it.0.into(), it.1.clone()));
         launch.environment.extend(added);
+        let spec = &self.scenario.workload.clients[usize::from(client)];
+        launch.environment.extend(
+            spec.program
+                .is_endless
+                .then(|| (ENDLESS.into(), "1".into())),
+        );
         let (tracer, folder) = match &mut self.traced {
             Some(traced) => traced,
             none => none.insert(new_tracer(self.plan.epoch_ms, self.plan.streams.seed())?),
@@ -120,8 +127,7 @@ impl<'a> Processes<'a> {
             .node_seed(self.hosts.client(client), self.restarts);
         (tracer.start(client, &launch, xxhash_rust::xxh3::xxh3_64(&seed.0)))
             .map_err(|error| process::cannot_start(&launch, &error))?;
-        let name = &self.scenario.workload.clients[usize::from(client)].name;
-        self.running.push(Process::new(client, name, folder.path()));
+        self.running.push(Process::new(client, spec, folder.path()));
         Ok(())
     }
 
@@ -141,7 +147,10 @@ impl<'a> Processes<'a> {
         let mut recorder = self.connections.recorder.borrow_mut();
         process.record_output(tracer, true, (&mut recorder, net.now_us));
         let seconds = super::RETURNS_WITHIN_US / 1_000_000;
-        let what = format!("it did not end after SIGTERM within {seconds} s; {waits}");
+        let mut what = format!("it did not end after SIGTERM within {seconds} s; {waits}");
+        if process.spec.program.origin == Origin::Function && !process.spec.program.is_endless {
+            what += ". Let it return when is_over() is true, or call endless() after program()";
+        }
         // Otherwise it was still waiting for another program.
         process
             .knows_end()
@@ -163,7 +172,7 @@ impl<'a> Processes<'a> {
     /// Lets them run until they wait.
     ///
     /// # Errors
-    /// If one spins or hangs.
+    /// If one waits for something that we do not simulate. One that spins has failed.
     pub(in crate::worlds) fn run_due<Owner: Copy + From<Traced>>(
         &mut self,
         net: &mut Net<Owner>,
@@ -173,11 +182,19 @@ impl<'a> Processes<'a> {
             return Ok(());
         };
         let stuck = tracer.run(now_us, &mut self.connections.on(net)).err();
+        if let Some(Stuck::Spins(client)) = stuck {
+            tracer.kill(client, &mut self.connections.on(net));
+        }
         let recorder = &mut *self.connections.recorder.borrow_mut();
-        if let Some(stuck) = stuck {
-            let mut running = self.running.iter_mut();
-            let why = running.find_map(|it| it.why_stuck(&stuck, tracer, (recorder, now_us)));
-            return Err(why.unwrap_or_default());
+        if let Some(stuck @ (Stuck::Spins(client) | Stuck::Hangs(client, _))) = stuck
+            && let Some(index) = self
+                .running
+                .iter()
+                .position(|process| process.client == client)
+        {
+            self.running
+                .remove(index)
+                .end_stuck(&stuck, tracer, (recorder, now_us))?;
         }
         (self.running).retain_mut(|it| it.record(tracer, (recorder, now_us)));
         if self.is_over {
@@ -214,11 +231,13 @@ impl<'a> Processes<'a> {
     }
 }
 
-/// Programs that ask for the end may check their data through the others, so these go on until then.
 fn tell_end(running: &mut [Process<'_>], tracer: &mut Tracer) {
-    let has_asking = running.iter().any(Process::asks_for_end);
+    let first = running
+        .iter()
+        .map(|process| process.spec.program.end_rank())
+        .min();
     for process in running {
-        if !process.knows_end() && (process.asks_for_end() || !has_asking) {
+        if !process.knows_end() && Some(process.spec.program.end_rank()) == first {
             process.end_drill(tracer);
         }
     }
@@ -268,10 +287,12 @@ pub fn variables(
             .and_then(|it| addresses.get(it))
             .unwrap_or(&addresses[0]),
     );
-    vec![
+    let mut all = vec![
         ("REDRILL_URL", url.into()),
         ("REDRILL_NODES", addresses.join(",").into()),
         ("REDRILL_SEED", plan.streams.seed().to_string().into()),
         ("PYTHONUNBUFFERED", "1".into()),
-    ]
+    ];
+    all.extend(scenario.is_baseline.then(|| (WITHOUT_FAULTS, "1".into())));
+    all
 }

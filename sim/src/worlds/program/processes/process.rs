@@ -11,8 +11,8 @@ use crate::log::messages::Messages;
 use crate::log::output::{Excerpt, SEARCHED_LINES, last_lines};
 use crate::log::recorder::Recorder;
 use crate::log::trace::{ClientNumber, Event, ProcessChange};
-use crate::scenario::CrashKind;
 use crate::scenario::words::list;
+use crate::scenario::{ClientSpec, CrashKind};
 
 /// How much of its output the event log gets.
 const MOST_LINES: usize = 100_000;
@@ -27,7 +27,7 @@ type Now<'a> = (&'a mut Recorder, u64);
 
 pub(super) struct Process<'a> {
     pub(super) client: ClientNumber,
-    name: &'a str,
+    pub(super) spec: &'a ClientSpec,
     /// Its real path differs between runs.
     temporary: String,
     /// What it has printed, and what is not a whole line yet.
@@ -55,10 +55,10 @@ pub(super) fn cannot_start(launch: &Launch, error: &io::Error) -> String {
 
 impl<'a> Process<'a> {
     /// `folder` is that of the tracer.
-    pub(super) fn new(client: ClientNumber, name: &'a str, folder: &Path) -> Self {
+    pub(super) fn new(client: ClientNumber, spec: &'a ClientSpec, folder: &Path) -> Self {
         Self {
             client,
-            name,
+            spec,
             temporary: folder.join("tmp").display().to_string(),
             unread: Vec::new(),
             last: VecDeque::new(),
@@ -68,10 +68,6 @@ impl<'a> Process<'a> {
             has_outlasted_drill: false,
             messages: Messages::default(),
         }
-    }
-
-    pub(super) const fn asks_for_end(&self) -> bool {
-        self.messages.asks_for_end
     }
 
     pub(super) const fn knows_end(&self) -> bool {
@@ -107,7 +103,7 @@ impl<'a> Process<'a> {
         }
         let error = what.map(|it| self.failure(&it, tracer));
         if let Some(refused) = self.refused(tracer).filter(|_| error.is_none()) {
-            recorder.remark(now_us, format!("client {}: {refused}", self.name));
+            recorder.remark(now_us, format!("client {}: {refused}", self.spec.name));
         }
         recorder.record(now_us, Event::ProgramEnded { client, error });
         false
@@ -164,28 +160,32 @@ impl<'a> Process<'a> {
         format!("{what}{}", refused.unwrap_or_default())
     }
 
-    /// `None` if another program is stuck.
-    pub(super) fn why_stuck(
-        &mut self,
+    /// # Errors
+    /// If that is our fault, and not that of the program.
+    pub(super) fn end_stuck(
+        mut self,
         stuck: &Stuck,
         tracer: &mut Tracer,
-        now: Now<'_>,
-    ) -> Option<String> {
-        let what = match *stuck {
-            Stuck::Spins(program) if program == self.client => {
-                "computes for many seconds without a look at the clock".to_owned()
-            }
-            Stuck::Hangs(program, call) if program == self.client => {
-                format!("waits in `{call}` for something that redrill does not simulate")
-            }
-            Stuck::Spins(_) | Stuck::Hangs(..) => return None,
+        (recorder, now_us): Now<'_>,
+    ) -> Result<(), String> {
+        self.record_output(tracer, true, (recorder, now_us));
+        let Stuck::Hangs(_, call) = *stuck else {
+            let error = Some(
+                "it computed for many seconds without a wait or a look at the clock".to_owned(),
+            );
+            recorder.record(
+                now_us,
+                Event::ProgramEnded {
+                    client: self.client,
+                    error,
+                },
+            );
+            return Ok(());
         };
-        let seconds = now.1 as f64 / 1e6;
-        self.record_output(tracer, true, now);
-        let name = self.name;
+        let (name, seconds) = (&self.spec.name, now_us as f64 / 1e6);
         let lines = last_lines(Excerpt::of(self.last.make_contiguous()).lines);
-        Some(format!(
-            "client {name} {what} (at {seconds:.3} s). {lines}\n{USE_SERVE}."
+        Err(format!(
+            "client {name} waits in `{call}` for something that redrill does not simulate (at {seconds:.3} s). {lines}\n{USE_SERVE}."
         ))
     }
 }

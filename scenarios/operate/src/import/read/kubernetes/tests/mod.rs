@@ -106,7 +106,7 @@ impl File {
     }
 
     fn scenario(&self) -> redrill_sim::scenario::Scenario {
-        Drill::parse(&self.drill()).unwrap().scenario().clone()
+        Drill::parse(self.drill()).unwrap().scenario().clone()
     }
 
     fn supervisor(&self) -> Supervisor {
@@ -367,7 +367,7 @@ fn a_node_can_announce_the_address_of_its_own_service() {
 #[test]
 fn pods_of_no_stateful_set_are_only_restarted() {
     let text = file().text().replace("StatefulSet", "ReplicaSet");
-    let drill = Drill::parse(&imported(&text, Some(&nodes("10.1.0"))).unwrap()).unwrap();
+    let drill = Drill::parse(imported(&text, Some(&nodes("10.1.0"))).unwrap()).unwrap();
     let pods = &drill.scenario().deployment.supervisors[0];
     assert_eq!(
         (pods.kind, pods.nodes.len(), pods.template.back_off_us),
