@@ -141,6 +141,8 @@ pub(crate) struct Log {
     /// In the order of their ends.
     pub(crate) operations: Vec<Operation>,
     pub(crate) wins: Vec<Win>,
+    /// The replicas whose master has answered their `CLUSTER FAILOVER`. Any other one wins an ordinary election.
+    answered: BTreeSet<u16>,
     pub(crate) faults: Vec<Fault>,
     pub(crate) has_crash: bool,
     pub(crate) has_missed_step: bool,
@@ -290,6 +292,12 @@ impl Log {
                     None => self.change(at).replica_of.remove(&node),
                 };
             }
+            Fact::ManualFailoverReady => {
+                self.answered.insert(node);
+            }
+            Fact::ManualFailoverAccepted { .. } | Fact::ManualFailoverTimedOut => {
+                self.answered.remove(&node);
+            }
             Fact::ElectionWon {
                 master, epoch, how, ..
             } => {
@@ -302,7 +310,10 @@ impl Log {
                     None
                 };
                 shards.extend(shard.map(|shard| (node, shard)));
-                let how = format!("{how:?}").to_lowercase();
+                let mut how = format!("{how:?}").to_lowercase();
+                if how == "manual" && !self.answered.contains(&node) {
+                    "automatic".clone_into(&mut how);
+                }
                 self.wins.push(Win {
                     at,
                     old,
